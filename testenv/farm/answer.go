@@ -1,7 +1,7 @@
 package farm
 
 import (
-	"encoding/json"
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -9,12 +9,10 @@ import (
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
-	"github.com/go-mysql-org/go-mysql/server"
 )
 
 // session answers the statements of internal/mysql.
 type session struct {
-	server.EmptyHandler
 	server *Server
 	id     uint32
 	user   string
@@ -23,79 +21,81 @@ type session struct {
 // Looks counts those of probes at all servers. Watchers that are short of processor time look less often.
 var Looks atomic.Int64
 
-// UseDB implements server.Handler.
-func (*session) UseDB(string) error { return nil }
-
-// HandleStmtPrepare implements server.Handler.
-func (*session) HandleStmtPrepare(string) (params, columns int, context any, err error) {
-	return 0, 0, nil, nil
-}
-
-// HandleStmtExecute implements server.Handler: the only statement that watchers prepare is that of their looks.
-func (a *session) HandleStmtExecute(any, string, []any) (*mysql.Result, error) {
-	a.server.chain.mu.Lock()
-	defer a.server.chain.mu.Unlock()
-	columns, err := a.columns()
-	if err != nil {
-		return nil, err
+// serve answers commands until the client leaves.
+func (a *session) serve(conn *wire) {
+	for {
+		command, err := conn.next()
+		if err != nil || len(command) == 0 {
+			return
+		}
+		switch command[0] {
+		case mysql.COM_PING:
+			conn.answer(nil, nil)
+		case mysql.COM_QUERY:
+			a.answer(conn, string(command[1:]), asText)
+		case mysql.COM_STMT_PREPARE:
+			conn.prepared()
+		case mysql.COM_STMT_EXECUTE: // the only statement that watchers prepare is that of their looks
+			a.answer(conn, look, asBinary)
+		case mysql.COM_STMT_CLOSE: // has no answer
+		default:
+			return
+		}
 	}
-	set, err := mysql.BuildSimpleBinaryResultset(make([]string, len(columns)), [][]any{filled(columns)})
-	return mysql.NewResult(set), err
 }
 
-// HandleStmtClose implements server.Handler.
-func (*session) HandleStmtClose(any) error { return nil }
-
-// HandleQuery implements server.Handler.
-func (a *session) HandleQuery(query string) (*mysql.Result, error) {
+func (a *session) answer(conn *wire, query string, form func([]any) []byte) {
 	a.server.chain.mu.Lock()
 	defer a.server.chain.mu.Unlock()
 	for _, known := range statements {
 		if strings.HasPrefix(query, known.begins) {
-			return known.answer(a, query)
+			conn.answer(known.answer(a, query), form)
+			return
 		}
 	}
-	return nil, mysql.NewError(mysql.ER_PARSE_ERROR, "the farm does not know: "+query[:min(len(query), 100)])
+	conn.refuse(mysql.ER_PARSE_ERROR, "the farm does not know: "+query[:min(len(query), 100)])
 }
+
+const look = "SELECT\n @@GLOBAL.server_uuid"
 
 // statements are told by how they begin, the frequent ones first.
 var statements = []struct {
 	begins string
-	answer func(*session, string) (*mysql.Result, error)
+	answer func(*session, string) *result
 }{
-	{"SELECT\n @@GLOBAL.server_uuid", (*session).facts},
-	{"SELECT /*+ MAX_EXECUTION_TIME", func(*session, string) (*mysql.Result, error) { return row(nil, 1) }}, // no disabled events, and all visible
-	{"SELECT CONNECTION_ID()", func(a *session, _ string) (*mysql.Result, error) { return row(int64(a.id)) }},
+	{look, (*session).facts},
+	{"SELECT /*+ MAX_EXECUTION_TIME", func(*session, string) *result { return row(nil, 1) }}, // no disabled events, and all visible
+	{"SELECT CONNECTION_ID()", func(a *session, _ string) *result { return row(int(a.id)) }},
 	{"USE ", done(nil)},
-	{"SHOW GRANTS", func(*session, string) (*mysql.Result, error) { return row("GRANT ALL PRIVILEGES ON *.* TO `farm`@`%`") }},
-	{"SHOW CREATE USER", func(*session, string) (*mysql.Result, error) { return row("CREATE USER ... PASSWORD EXPIRE NEVER") }},
-	{"SHOW BINARY LOG STATUS", func(*session, string) (*mysql.Result, error) { return row("binlog.000001", 4, "", "", "") }},
+	{"SHOW GRANTS", func(*session, string) *result { return row("GRANT ALL PRIVILEGES ON *.* TO `farm`@`%`") }},
+	{"SHOW CREATE USER", func(*session, string) *result { return row("CREATE USER ... PASSWORD EXPIRE NEVER") }},
+	{"SHOW BINARY LOG STATUS", func(*session, string) *result { return row("binlog.000001", 4, "", "", "") }},
 	{"SELECT CONCAT(TABLE_SCHEMA", none},
 	{"SELECT t.PROCESSLIST_ID", none}, // older sessions, long statements, halves of transactions
-	{"SELECT GTID_SUBTRACT(", func(*session, string) (*mysql.Result, error) { return row("") }},
-	{"SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed", func(a *session, _ string) (*mysql.Result, error) {
+	{"SELECT GTID_SUBTRACT(", func(*session, string) *result { return row("") }},
+	{"SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed", func(a *session, _ string) *result {
 		a.server.chain.pass()
 		return row(a.server.UUID, a.server.set())
 	}},
-	{"SELECT @@GLOBAL.gtid_executed", func(a *session, _ string) (*mysql.Result, error) { return row(a.server.set()) }},
-	{"SELECT WAIT_FOR_EXECUTED_GTID_SET", func(a *session, _ string) (*mysql.Result, error) {
+	{"SELECT @@GLOBAL.gtid_executed", func(a *session, _ string) *result { return row(a.server.set()) }},
+	{"SELECT WAIT_FOR_EXECUTED_GTID_SET", func(a *session, _ string) *result {
 		a.server.chain.pass()
 		return row(0)
 	}},
-	{"SELECT GTID_SUBSET", func(*session, string) (*mysql.Result, error) { return row(1) }},
-	{"SELECT COALESCE((SELECT SERVICE_STATE", func(a *session, _ string) (*mysql.Result, error) { return row(on(a.server.receives)) }},
-	{"SELECT a.SERVICE_STATE", func(a *session, _ string) (*mysql.Result, error) { return row(on(a.server.applies), 0, "") }},
-	{"SELECT COALESCE((SELECT c.HEARTBEAT", func(*session, string) (*mysql.Result, error) { return row(0) }},
+	{"SELECT GTID_SUBSET", func(*session, string) *result { return row(1) }},
+	{"SELECT COALESCE((SELECT SERVICE_STATE", func(a *session, _ string) *result { return row(on(a.server.receives)) }},
+	{"SELECT a.SERVICE_STATE", func(a *session, _ string) *result { return row(on(a.server.applies), 0, "") }},
+	{"SELECT COALESCE((SELECT c.HEARTBEAT", func(*session, string) *result { return row(0) }},
 	{"SELECT a.DESIRED_DELAY", none},
 	{"SELECT EVENT_SCHEMA", none},
-	{"SELECT CAST(NOW(6)", func(*session, string) (*mysql.Result, error) {
+	{"SELECT CAST(NOW(6)", func(*session, string) *result {
 		return row(time.Now().UTC().Add(2 * time.Second).Format("2006-01-02 15:04:05.000000"))
 	}},
-	{"SELECT @@GLOBAL.super_read_only", func(a *session, _ string) (*mysql.Result, error) { return row(flag(a.server.closed)) }},
-	{"SELECT VERSION()", func(*session, string) (*mysql.Result, error) { return row("8.4.6") }},
-	{"SELECT SUM(USER", func(*session, string) (*mysql.Result, error) { return row(1, 0) }},
+	{"SELECT @@GLOBAL.super_read_only", func(a *session, _ string) *result { return row(flag(a.server.closed)) }},
+	{"SELECT VERSION()", func(*session, string) *result { return row(version) }},
+	{"SELECT SUM(USER", func(*session, string) *result { return row(1, 0) }},
 	{"SELECT i.VARIABLE_NAME", none},
-	{"SELECT @@GLOBAL.skip_name_resolve", func(*session, string) (*mysql.Result, error) { return row(1) }},
+	{"SELECT @@GLOBAL.skip_name_resolve", func(*session, string) *result { return row(1) }},
 	{"SELECT CONCAT(User", none},
 	{"SET GLOBAL super_read_only = ON", done(func(s *Server, _ string) { s.closed = true })},
 	{"SET GLOBAL super_read_only = IF", done(func(s *Server, _ string) { s.closed, s.opened = false, time.Now() })},
@@ -107,7 +107,7 @@ var statements = []struct {
 		}
 	})},
 	{"SET GLOBAL rpl_semi_sync_replica_enabled", done(func(s *Server, query string) { s.offers = strings.HasSuffix(query, "ON") })},
-	{"STOP REPLICA IO_THREAD", done(func(s *Server, _ string) { s.receives = false })},
+	{"STOP REPLICA IO_THREAD", done((*Server).stopReceiver)},
 	{"START REPLICA IO_THREAD", done(func(s *Server, _ string) { s.receives = true })},
 	{"STOP REPLICA SQL_THREAD", done(func(s *Server, _ string) { s.applies = false })},
 	{"START REPLICA SQL_THREAD", done(func(s *Server, _ string) { s.applies = true })},
@@ -125,6 +125,14 @@ var (
 	wantedSource = regexp.MustCompile(`SOURCE_HOST = '([0-9.]+)'`)
 )
 
+// stopReceiver is the first thing that a failover changes.
+func (s *Server) stopReceiver(string) {
+	s.receives = false
+	if s.chain.revoked.IsZero() {
+		s.chain.revoked = time.Now()
+	}
+}
+
 func (s *Server) follow(query string) {
 	s.source = nil
 	found := wantedSource.FindStringSubmatch(query)
@@ -135,32 +143,15 @@ func (s *Server) follow(query string) {
 	}
 }
 
-func (a *session) facts(string) (*mysql.Result, error) {
-	columns, err := a.columns()
-	if err != nil {
-		return nil, err
-	}
-	return row(columns...)
-}
-
-// columns are those of the watchers' look, in its order.
-func (a *session) columns() ([]any, error) {
+// facts has the columns of the watchers' look, in its order.
+func (a *session) facts(query string) *result {
 	s := a.server
 	if a.user == Accounts[0] {
 		Looks.Add(1)
 	}
 	s.chain.pass()
-	settings, err := json.Marshal(s.settings())
-	if err != nil {
-		return nil, err
-	}
-	status, err := json.Marshal(map[string]string{
-		"rpl_semi_sync_source_status": on(s.acks > 0), "rpl_semi_sync_source_clients": strconv.Itoa(s.ackers()),
-		"rpl_semi_sync_source_wait_sessions": "0", "uptime": strconv.Itoa(int(time.Since(s.started).Seconds()) + 3600),
-	})
-	if err != nil {
-		return nil, err
-	}
+	settings := fmt.Sprintf(settings, s.Host, s.Port, on(s.offers), on(s.acks > 0), max(s.acks, 1))
+	status := fmt.Sprintf(status, int(time.Since(s.started).Seconds())+3600, on(s.acks > 0), s.ackers())
 	link := []any{nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil}
 	if s.source != nil {
 		silence := any(100_000.0) // microseconds
@@ -173,23 +164,26 @@ func (a *session) columns() ([]any, error) {
 		}
 		link = []any{s.source.Host, s.source.Port, s.source.UUID, io, on(s.applies), silence, silence, "", s.set(), 1, 0.5, 0, "", 0, ""}
 	}
-	columns := append([]any{s.UUID, "8.4.6", s.id, flag(s.closed), flag(s.closed), flag(s.offline), s.set(), "", string(settings), string(status)}, link...)
-	return append(columns, 0, "", "", 0, 0, nil, `{"filters": null, "channels": null}`), nil
+	columns := append([]any{s.UUID, version, s.id, flag(s.closed), flag(s.closed), flag(s.offline), s.set(), "", settings, status}, link...)
+	var rare any
+	if strings.Contains(query, "'filters'") {
+		rare = `{"filters": null, "channels": null}`
+	}
+	return row(append(columns, 0, "", "", 0, 0, nil, rare)...)
 }
 
-// settings are as they should be.
-func (s *Server) settings() map[string]string {
-	return map[string]string{
-		"binlog_error_action": "ABORT_SERVER", "binlog_format": "ROW", "binlog_row_metadata": "FULL", "clone_valid_donor_list": "",
-		"enforce_gtid_consistency": "ON", "event_scheduler": "ON", "gtid_mode": "ON", "innodb_flush_log_at_trx_commit": "1", "log_bin": "ON",
-		"log_replica_updates": "ON", "max_connect_errors": "1000000", "performance_schema": "ON", "relay_log_recovery": "OFF",
-		"replica_exec_mode": "STRICT", "replica_net_timeout": "60", "replica_preserve_commit_order": "ON", "replica_skip_errors": "OFF",
-		"report_host": s.Host, "report_port": strconv.Itoa(s.Port), "rpl_semi_sync_replica_enabled": on(s.offers),
-		"rpl_semi_sync_source_enabled": on(s.acks > 0), "rpl_semi_sync_source_timeout": "1000000000",
-		"rpl_semi_sync_source_wait_for_replica_count": strconv.Itoa(max(s.acks, 1)), "rpl_semi_sync_source_wait_no_replica": "ON",
-		"rpl_semi_sync_source_wait_point": "AFTER_SYNC", "sync_binlog": "1", "sync_relay_log": "1",
-	}
-}
+// The settings are as they should be.
+const (
+	settings = `{"binlog_error_action": "ABORT_SERVER", "binlog_format": "ROW", "binlog_row_metadata": "FULL", "clone_valid_donor_list": "", ` +
+		`"enforce_gtid_consistency": "ON", "event_scheduler": "ON", "gtid_mode": "ON", "innodb_flush_log_at_trx_commit": "1", "log_bin": "ON", ` +
+		`"log_replica_updates": "ON", "max_connect_errors": "1000000", "performance_schema": "ON", "relay_log_recovery": "OFF", ` +
+		`"replica_exec_mode": "STRICT", "replica_net_timeout": "60", "replica_preserve_commit_order": "ON", "replica_skip_errors": "OFF", ` +
+		`"report_host": "%s", "report_port": "%d", "rpl_semi_sync_replica_enabled": "%s", ` +
+		`"rpl_semi_sync_source_enabled": "%s", "rpl_semi_sync_source_timeout": "1000000000", ` +
+		`"rpl_semi_sync_source_wait_for_replica_count": "%d", "rpl_semi_sync_source_wait_no_replica": "ON", ` +
+		`"rpl_semi_sync_source_wait_point": "AFTER_SYNC", "sync_binlog": "1", "sync_relay_log": "1"}`
+	status = `{"uptime": "%d", "rpl_semi_sync_source_status": "%s", "rpl_semi_sync_source_clients": "%d", "rpl_semi_sync_source_wait_sessions": "0"}`
+)
 
 func on(yes bool) string {
 	if yes {
@@ -205,33 +199,17 @@ func flag(yes bool) int {
 	return 0
 }
 
-func row(values ...any) (*mysql.Result, error) {
-	set, err := mysql.BuildSimpleTextResultset(make([]string, len(values)), [][]any{filled(values)})
-	return mysql.NewResult(set), err
-}
+func row(values ...any) *result { return &result{len(values), values} }
 
-// filled has something for each empty string, which the library takes for NULL.
-func filled(values []any) []any {
-	for i, v := range values {
-		if v == "" {
-			values[i] = []byte{}
-		}
-	}
-	return values
-}
-
-func none(*session, string) (*mysql.Result, error) {
-	set, err := mysql.BuildSimpleTextResultset(make([]string, 8), nil)
-	return mysql.NewResult(set), err
-}
+func none(*session, string) *result { return &result{columns: 8} }
 
 // done is the answer to a statement that changes the server.
-func done(change func(*Server, string)) func(*session, string) (*mysql.Result, error) {
-	return func(a *session, query string) (*mysql.Result, error) {
+func done(change func(*Server, string)) func(*session, string) *result {
+	return func(a *session, query string) *result {
 		if change != nil {
 			a.server.chain.pass()
 			change(a.server, query)
 		}
-		return nil, nil
+		return nil
 	}
 }

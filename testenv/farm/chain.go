@@ -30,6 +30,8 @@ type Chain struct {
 	mu   sync.Mutex
 	at   time.Time // when commits were last counted
 	part float64   // of a transaction, since then
+	// revoked is when a replica was first told to stop receiving, since a server was last killed.
+	revoked time.Time
 }
 
 // Server is one of them.
@@ -98,16 +100,22 @@ func (c *Chain) Master() *Server {
 	return nil
 }
 
-// OpenedSince is when another server than that one was opened for writes after a moment.
-func (c *Chain) OpenedSince(at time.Time, but *Server) (time.Time, bool) {
+// Failover is how long after the death of a master something happened.
+type Failover struct {
+	Detected time.Duration // the first order of the failover reached a server
+	Opened   time.Duration // another server took writes
+}
+
+// FailoverSince is that of a master which died at a moment, false while no other server was opened for writes.
+func (c *Chain) FailoverSince(died time.Time, master *Server) (Failover, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, s := range c.Servers {
-		if s != but && s.open() && s.opened.After(at) {
-			return s.opened, true
+		if s != master && s.open() && s.opened.After(died) {
+			return Failover{c.revoked.Sub(died), s.opened.Sub(died)}, true
 		}
 	}
-	return time.Time{}, false
+	return Failover{}, false
 }
 
 // pass lets time pass: masters commit, and replicas get it. It is called with the lock held.

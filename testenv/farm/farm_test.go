@@ -56,9 +56,9 @@ func TestWatchersTakeAFarmForServers(t *testing.T) {
 	require.NoError(t, candidate.SetSourceSemiSync(ctx, 1))
 	require.NoError(t, candidate.SetSuperReadOnly(ctx, false))
 	assert.Equal(t, c.Servers[1], c.Master())
-	opened, ok := c.OpenedSince(died, c.Servers[0])
+	after, ok := c.FailoverSince(died, c.Servers[0])
 	assert.True(t, ok)
-	assert.WithinRange(t, opened, died, time.Now())
+	assert.IsIncreasing(t, []time.Duration{0, after.Detected, after.Opened, time.Since(died)})
 	require.NoError(t, candidate.ForgetSource(ctx))
 	require.NoError(t, open(c.Servers[3]).Follow(ctx, c.Servers[1].Server))
 
@@ -67,4 +67,21 @@ func TestWatchersTakeAFarmForServers(t *testing.T) {
 	require.NoError(t, err)
 	assert.True(t, returned.SuperReadOnly)
 	assert.False(t, returned.Source.Enabled)
+}
+
+func TestAFarmIsExaminedAsServersAre(t *testing.T) {
+	c, err := farm.NewChain(902, 0)
+	require.NoError(t, err)
+	defer c.Close()
+	accounts := mysql.Credentials{Probe: mysql.Account{User: "probe", Password: farm.Password}, Control: mysql.Account{User: "control", Password: farm.Password},
+		Replication: mysql.Replication{Account: mysql.Account{User: "replica", Password: "wrong"}}}
+	x := mysql.Examine(t.Context(), c.Servers[1].Server, accounts)
+	require.NotNil(t, x.Facts, "else a benchmark of apply would leave out most of its work: %v", x.Findings)
+	found := map[string]string{}
+	for _, f := range x.Findings {
+		found[f.Requirement] = f.Found
+		assert.NotContains(t, f.Found, "the farm does not know")
+	}
+	assert.Equal(t, "has its privileges", found["control-account"])
+	assert.Contains(t, found["replication-account"], "Access denied")
 }

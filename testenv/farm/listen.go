@@ -2,10 +2,8 @@ package farm
 
 import (
 	"net"
+	"sync/atomic"
 	"time"
-
-	"github.com/go-mysql-org/go-mysql/mysql"
-	"github.com/go-mysql-org/go-mysql/server"
 )
 
 // Password is that of every account.
@@ -14,17 +12,11 @@ const Password = "farm"
 // Accounts are those that the servers let in: of the probes, of failoverd's control and of replicas.
 var Accounts = []string{"probe", "control", "replica"}
 
-var protocol = server.NewServer("8.4.6", mysql.DEFAULT_COLLATION_ID, mysql.AUTH_NATIVE_PASSWORD, nil, nil)
+// version is the MySQL that the servers say they are.
+const version = "8.4.6"
 
-var known = func() *server.InMemoryAuthenticationHandler {
-	all := server.NewInMemoryAuthenticationHandler(mysql.AUTH_NATIVE_PASSWORD)
-	for _, name := range Accounts {
-		if err := all.AddUser(name, Password); err != nil {
-			panic(err)
-		}
-	}
-	return all
-}()
+// logins counts the sessions of all servers, and gives each its id.
+var logins atomic.Uint32
 
 // Start boots the server: closed, without semi-sync, and following whom it followed.
 func (s *Server) Start() error {
@@ -58,7 +50,7 @@ func (s *Server) Kill() {
 		return
 	}
 	s.chain.pass()
-	s.down = true
+	s.down, s.chain.revoked = true, time.Time{}
 	s.listener.Close()
 	s.listener = nil
 	for _, conn := range s.sessions {
@@ -70,12 +62,11 @@ func (s *Server) Kill() {
 // serve is one session, from its greeting to its end.
 func (s *Server) serve(tcp net.Conn) {
 	defer tcp.Close()
-	answers := &session{server: s}
-	conn, err := protocol.NewCustomizedConn(&whole{Conn: tcp}, known, answers)
-	if err != nil {
+	conn, answers := newWire(tcp), &session{server: s, id: logins.Add(1)}
+	var err error
+	if answers.user, err = conn.login(answers.id); err != nil {
 		return
 	}
-	answers.id, answers.user = conn.ConnectionID(), conn.GetUser()
 	s.chain.mu.Lock()
 	if s.down {
 		s.chain.mu.Unlock()
@@ -83,33 +74,8 @@ func (s *Server) serve(tcp net.Conn) {
 	}
 	s.sessions[answers.id] = tcp
 	s.chain.mu.Unlock()
-	for err == nil {
-		err = conn.HandleCommand()
-	}
+	answers.serve(conn)
 	s.chain.mu.Lock()
 	delete(s.sessions, answers.id)
 	s.chain.mu.Unlock()
-}
-
-// whole sends an answer in one piece, as MySQL does: the library writes each row and column apart.
-type whole struct {
-	net.Conn
-	answer []byte
-}
-
-// Write implements net.Conn.
-func (w *whole) Write(b []byte) (int, error) {
-	w.answer = append(w.answer, b...)
-	return len(b), nil
-}
-
-// Read sends what was written before it waits for the next question.
-func (w *whole) Read(b []byte) (int, error) {
-	if len(w.answer) > 0 {
-		if _, err := w.Conn.Write(w.answer); err != nil {
-			return 0, err
-		}
-		w.answer = w.answer[:0]
-	}
-	return w.Conn.Read(b)
 }

@@ -119,18 +119,18 @@ func (f *Farm) Revive(chain int) error {
 }
 
 // Opened is how long after its master was killed a chain had another, false while it has none.
-func (f *Farm) Opened(chain int) (after time.Duration, ok bool, err error) {
+func (f *Farm) Opened(chain int) (after Failover, ok bool, err error) {
 	said, err := f.parts[chain/partSize].ask("opened %d", chain%partSize)
 	if err != nil || said == "no" {
-		return 0, false, err
+		return after, false, err
 	}
-	after, err = time.ParseDuration(said)
+	_, err = fmt.Sscan(said, &after.Detected, &after.Opened)
 	return after, err == nil, err
 }
 
 // Serve runs chains and does what each line asks for, until there are no more lines.
 func Serve(first, n int, rate float64, in io.Reader, out io.Writer) error {
-	debug.SetGCPercent(400) // the watchers are measured, and share the processors with this
+	debug.SetGCPercent(200) // the watchers are measured, and share the processors with this
 	var chains []*Chain
 	for i := range n {
 		c, err := NewChain(first+i, rate)
@@ -167,8 +167,8 @@ func Serve(first, n int, rate float64, in io.Reader, out io.Writer) error {
 			}
 		case "opened":
 			said = "no"
-			if opened, ok := chains[number].OpenedSince(died[number].at, died[number].of); ok {
-				said = opened.Sub(died[number].at).String()
+			if after, ok := chains[number].FailoverSince(died[number].at, died[number].of); ok {
+				said = fmt.Sprintf("%d %d", after.Detected, after.Opened)
 			}
 		}
 		if _, err := fmt.Fprintln(out, said); err != nil {

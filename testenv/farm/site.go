@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,6 +29,7 @@ type Site struct {
 	store string
 	// addresses are where the watchers listen.
 	addresses []string
+	web       *http.Client // asks as a web server does
 }
 
 // NewSite starts them. They know no chain yet.
@@ -97,6 +99,7 @@ signing: {key: publish.key}
 	if err != nil {
 		return s, err
 	}
+	s.web = &http.Client{Transport: &http.Transport{TLSClientConfig: operator}}
 	s.Client, err = api.NewClient(endpoints, operator)
 	if err != nil {
 		return s, err

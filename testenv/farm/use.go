@@ -12,7 +12,7 @@ import (
 // Use is what a process takes of the machine.
 type Use struct {
 	CPU   time.Duration // since it began
-	Bytes int64         // of memory
+	Bytes int64         // of memory, the most since it began
 	Files int
 }
 
@@ -23,19 +23,28 @@ func UseOf(pid int) (Use, error) {
 	if err != nil {
 		return Use{}, err
 	}
-	// The name, in brackets, may hold blanks; after it the 12th and 13th fields are the ticks in user and kernel mode,
-	// the 22nd the pages in memory (proc_pid_stat(5)).
+	// The name, in brackets, may hold blanks; after it the 12th and 13th fields are the ticks in user and kernel mode
+	// (proc_pid_stat(5)).
 	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-	if len(fields) < 22 {
+	if len(fields) < 13 {
 		return Use{}, fmt.Errorf("%s/stat has %d fields", dir, len(fields))
 	}
-	var numbers [3]int64
-	for i, at := range []int{11, 12, 21} {
+	var numbers [2]int64
+	for i, at := range []int{11, 12} {
 		if numbers[i], err = strconv.ParseInt(fields[at], 10, 64); err != nil {
 			return Use{}, fmt.Errorf("%s/stat: %w", dir, err)
 		}
 	}
+	status, err := os.ReadFile(filepath.Join(dir, "status"))
+	if err != nil {
+		return Use{}, err
+	}
+	var kilobytes int64
+	_, peak, _ := strings.Cut(string(status), "VmHWM:")
+	if _, err := fmt.Sscan(peak, &kilobytes); err != nil {
+		return Use{}, fmt.Errorf("%s/status: VmHWM: %w", dir, err)
+	}
 	const tick = time.Second / 100
 	files, err := os.ReadDir(filepath.Join(dir, "fd"))
-	return Use{CPU: time.Duration(numbers[0]+numbers[1]) * tick, Bytes: numbers[2] * int64(os.Getpagesize()), Files: len(files)}, err
+	return Use{CPU: time.Duration(numbers[0]+numbers[1]) * tick, Bytes: kilobytes << 10, Files: len(files)}, err
 }
