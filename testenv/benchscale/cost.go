@@ -35,9 +35,22 @@ func (b *bench) read(ctx context.Context) (r reading, err error) {
 	return r, nil
 }
 
-// rest measures watchers whose chains are all well, and which are asked for their status once.
+// rest measures watchers whose chains are all well, and which are asked for their status once. The floor runs at the same
+// time, for the speed of a machine varies within minutes.
 func (b *bench) rest(ctx context.Context) error {
+	floor, err := b.floor(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _, _ = floor.Process.Kill(), floor.Wait() }()
+	if err := settle(ctx, b.farm); err != nil {
+		return err
+	}
 	before, err := b.read(ctx)
+	if err != nil {
+		return err
+	}
+	floorBefore, err := farm.UseOf(floor.Process.Pid)
 	if err != nil {
 		return err
 	}
@@ -60,17 +73,17 @@ func (b *bench) rest(ctx context.Context) error {
 	f.looks = 100 * float64(looks) / due(f.chains) / float64(b.seconds)
 	f.entries = float64(after.status.Entries-before.status.Entries) / seconds
 	f.sent = float64(after.sent-before.sent) / seconds
-	return nil
+	f.floorUse, err = farm.UseOf(floor.Process.Pid)
+	f.floor = share(floorBefore, f.floorUse, seconds)
+	return err
 }
 
 // floor runs this program again, to send the pings and looks of one watcher.
-func (b *bench) floor(ctx context.Context) error {
+func (b *bench) floor(ctx context.Context) (*exec.Cmd, error) {
 	program, err := os.Executable()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	command := exec.CommandContext(ctx, program, "-floor")
 	var addresses []string
 	for _, c := range b.farm.Chains {
@@ -79,23 +92,7 @@ func (b *bench) floor(ctx context.Context) error {
 		}
 	}
 	command.Stdin, command.Stderr = strings.NewReader(strings.Join(addresses, "\n")+"\n"), os.Stderr
-	if err := command.Start(); err != nil {
-		return err
-	}
-	defer func() { cancel(); _ = command.Wait() }() // it was killed
-	if err := sleep(ctx, 3*time.Second); err != nil {
-		return err
-	}
-	before, err := farm.UseOf(command.Process.Pid)
-	if err != nil {
-		return err
-	}
-	if err := sleep(ctx, time.Duration(b.seconds)*time.Second); err != nil {
-		return err
-	}
-	b.found.floorUse, err = farm.UseOf(command.Process.Pid)
-	b.found.floor = share(before, b.found.floorUse, float64(b.seconds))
-	return err
+	return command, command.Start()
 }
 
 // share is in percent of one core.

@@ -112,7 +112,7 @@ func (b *bench) revive(ctx context.Context, chains ...int) (err error) {
 	for _, chain := range chains {
 		err = errors.Join(err, b.farm.Revive(chain))
 	}
-	return errors.Join(err, sleep(ctx, 3*time.Second)) // the chains are whole again by then
+	return errors.Join(err, sleep(ctx, 1300*time.Millisecond)) // the chains are whole again by then
 }
 
 // opened waits until all these chains have another master, and returns the slowest failover.

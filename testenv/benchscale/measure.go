@@ -25,7 +25,6 @@ type phase struct {
 }
 
 var phases = []phase{
-	{"the pings and looks alone", (*bench).floor},
 	{"the watchers take them", (*bench).watch},
 	{"all are well", (*bench).rest},
 	{"masters die one after the other", (*bench).oneByOne},
@@ -68,10 +67,8 @@ func (b *bench) watch(ctx context.Context) error {
 		return err
 	}
 	b.found.firstTerm = status.Term
-	if b.found.apply, err = b.site.Watch(ctx, b.farm.Chains); err != nil {
-		return err
-	}
-	return settle(ctx, b.farm)
+	b.found.apply, err = b.site.Watch(ctx, b.farm.Chains)
+	return err
 }
 
 // afterAll notes the most memory that any watcher took at any time.

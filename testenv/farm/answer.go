@@ -3,6 +3,7 @@ package farm
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -44,27 +45,35 @@ func (a *session) serve(conn *wire) {
 	}
 }
 
-func (a *session) answer(conn *wire, query string, form func([]any) []byte) {
+// answer runs statements until one fails.
+func (a *session) answer(conn *wire, queries string, form func([]any) []byte) {
 	a.server.chain.mu.Lock()
 	defer a.server.chain.mu.Unlock()
-	for _, known := range statements {
-		if strings.HasPrefix(query, known.begins) {
-			conn.answer(known.answer(a, query), form)
+	for conn.more = true; conn.more; {
+		var query string
+		query, queries, conn.more = strings.Cut(queries, ";")
+		i := slices.IndexFunc(statements, func(known statement) bool { return strings.HasPrefix(query, known.begins) })
+		if i < 0 {
+			conn.refuse(mysql.ER_PARSE_ERROR, "the farm does not know: "+query[:min(len(query), 100)])
+			conn.more = false
 			return
 		}
+		conn.answer(statements[i].answer(a, query), form)
 	}
-	conn.refuse(mysql.ER_PARSE_ERROR, "the farm does not know: "+query[:min(len(query), 100)])
 }
 
-const look = "SELECT\n @@GLOBAL.server_uuid"
-
-// statements are told by how they begin, the frequent ones first.
-var statements = []struct {
+type statement struct {
 	begins string
 	answer func(*session, string) *result
-}{
+}
+
+// A look at a master is two statements.
+const look, events = "SELECT\n @@GLOBAL.server_uuid", "SELECT /*+ MAX_EXECUTION_TIME"
+
+// statements are told by how they begin, the frequent ones first.
+var statements = []statement{
 	{look, (*session).facts},
-	{"SELECT /*+ MAX_EXECUTION_TIME", func(*session, string) *result { return row(nil, 1) }}, // no disabled events, and all visible
+	{events, func(*session, string) *result { return row(nil, 1) }}, // no disabled events, and all visible
 	{"SELECT CONNECTION_ID()", func(a *session, _ string) *result { return row(int(a.id)) }},
 	{"USE ", done(nil)},
 	{"SHOW GRANTS", func(*session, string) *result { return row("GRANT ALL PRIVILEGES ON *.* TO `farm`@`%`") }},

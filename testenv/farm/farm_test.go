@@ -1,6 +1,7 @@
 package farm_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -84,4 +85,15 @@ func TestAFarmIsExaminedAsServersAre(t *testing.T) {
 	}
 	assert.Equal(t, "has its privileges", found["control-account"])
 	assert.Contains(t, found["replication-account"], "Access denied")
+}
+
+func TestTheFloorEndsWhenAServerDoesNotAnswer(t *testing.T) {
+	c, err := farm.NewChain(903, 0)
+	require.NoError(t, err)
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	assert.NoError(t, farm.Floor(ctx, []string{c.Servers[1].Addr()}))
+	c.Close()
+	assert.Error(t, farm.Floor(t.Context(), []string{c.Servers[1].Addr()}))
 }

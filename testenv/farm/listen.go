@@ -1,6 +1,7 @@
 package farm
 
 import (
+	"context"
 	"net"
 	"sync/atomic"
 	"time"
@@ -20,7 +21,7 @@ var logins atomic.Uint32
 
 // Start boots the server: closed, without semi-sync, and following whom it followed.
 func (s *Server) Start() error {
-	listener, err := net.Listen("tcp4", s.Addr())
+	listener, err := (&net.ListenConfig{KeepAlive: -1}).Listen(context.Background(), "tcp4", s.Addr())
 	if err != nil {
 		return err
 	}

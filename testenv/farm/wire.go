@@ -22,6 +22,7 @@ type wire struct {
 	in       *bufio.Reader
 	out      []byte // an answer is sent in one piece, as MySQL does
 	sequence byte
+	more     bool // answers follow the one that is written
 }
 
 // result is the answer to a query. Nil is that to a statement that changes something.
@@ -34,10 +35,12 @@ func newWire(conn net.Conn) *wire { return &wire{conn: conn, in: bufio.NewReader
 
 // next sends what was written, and returns the next packet. That is valid until the next call.
 func (w *wire) next() ([]byte, error) {
-	if _, err := w.conn.Write(w.out); err != nil {
-		return nil, err
+	if len(w.out) > 0 {
+		if _, err := w.conn.Write(w.out); err != nil {
+			return nil, err
+		}
+		w.out = w.out[:0]
 	}
-	w.out = w.out[:0]
 	head, err := w.take(4)
 	if err != nil {
 		return nil, err
@@ -63,9 +66,10 @@ func (w *wire) packet(body ...byte) {
 }
 
 const (
+	beforeName   = 32 // bytes of a login
 	salt         = "twenty bytes of salt"
 	capabilities = mysql.CLIENT_LONG_PASSWORD | mysql.CLIENT_PROTOCOL_41 | mysql.CLIENT_TRANSACTIONS | mysql.CLIENT_SECURE_CONNECTION |
-		mysql.CLIENT_PLUGIN_AUTH | mysql.CLIENT_CONNECT_ATTRS
+		mysql.CLIENT_PLUGIN_AUTH | mysql.CLIENT_CONNECT_ATTRS | mysql.CLIENT_MULTI_STATEMENTS | mysql.CLIENT_MULTI_RESULTS
 )
 
 var proof = mysql.CalcNativePassword([]byte(salt), []byte(Password))
@@ -81,7 +85,6 @@ func (w *wire) login(session uint32) (user string, err error) {
 	if err != nil {
 		return "", err
 	}
-	const beforeName = 32
 	name, rest, _ := bytes.Cut(said[min(beforeName, len(said)):], []byte{0, byte(len(proof))})
 	if user = string(name); !slices.Contains(Accounts, user) || !bytes.HasPrefix(rest, proof) {
 		w.refuse(mysql.ER_ACCESS_DENIED_ERROR, "Access denied")
@@ -103,8 +106,12 @@ func (w *wire) prepared() { w.packet(mysql.OK_HEADER, 1, 0, 0, 0, 0, 0, 0, 0, 0,
 
 // answer writes a result, with its row in the form that is given.
 func (w *wire) answer(r *result, form func([]any) []byte) {
+	status := autocommit
+	if w.more {
+		status |= byte(mysql.SERVER_MORE_RESULTS_EXISTS)
+	}
 	if r == nil {
-		w.packet(mysql.OK_HEADER, 0, 0, autocommit, 0, 0, 0)
+		w.packet(mysql.OK_HEADER, 0, 0, status, 0, 0, 0)
 		return
 	}
 	w.packet(byte(r.columns))
@@ -121,11 +128,11 @@ func (w *wire) answer(r *result, form func([]any) []byte) {
 		// Catalog, five empty names, and twelve bytes: collation, length, type, flags, decimals.
 		w.packet(3, 'd', 'e', 'f', 0, 0, 0, 0, 0, 12, mysql.DEFAULT_COLLATION_ID, 0, 0, 0, 0, 0, kind, 0, 0, 0, 0, 0)
 	}
-	w.packet(mysql.EOF_HEADER, 0, 0, autocommit, 0)
+	w.packet(mysql.EOF_HEADER, 0, 0, status, 0)
 	if r.row != nil {
 		w.packet(form(r.row)...)
 	}
-	w.packet(mysql.EOF_HEADER, 0, 0, autocommit, 0)
+	w.packet(mysql.EOF_HEADER, 0, 0, status, 0)
 }
 
 // asText is a row of the answer to a query.
