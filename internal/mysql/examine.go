@@ -34,7 +34,7 @@ func Examine(ctx context.Context, server topology.Server, c Credentials) Examina
 func examine(ctx context.Context, at position, c Credentials) Examination {
 	server := at.server
 	x := Examination{Server: server}
-	control := visit(ctx, Config{Addr: server.Addr(), Account: c.Control, TLS: c.TLS})
+	control := x.login(ctx, c, c.Control, versionSQL)
 	defer control.leave()
 	version, contact, err := control.version(ctx)
 	if version == "" && !contact.Missed() {
@@ -50,7 +50,7 @@ func examine(ctx context.Context, at position, c Credentials) Examination {
 		return x
 	}
 	x.add(Finding{Requirement: "version", Server: server.Name, Level: OK, Found: version})
-	probe := visit(ctx, Config{Addr: server.Addr(), Account: c.Probe, TLS: c.TLS})
+	probe := x.login(ctx, c, c.Probe)
 	defer probe.leave()
 	observes := x.account(ctx, "probe-account", probe, nil)
 	promotes := x.account(ctx, "control-account", control, privilegesAt(version, controlPrivileges))
@@ -70,6 +70,13 @@ func examine(ctx context.Context, at position, c Credentials) Examination {
 	x.Facts, x.gathered = &e.facts, e
 	x.Findings = append(x.Findings, judge(server.Name, e)...)
 	return x
+}
+
+// login begins a session whose account is examined, after the given queries.
+func (x *Examination) login(ctx context.Context, c Credentials, a Account, first ...string) *guest {
+	g := visit(ctx, Config{Addr: x.Server.Addr(), Account: a, TLS: c.TLS}, examines)
+	g.session.expect(append(first, grantsSQL, ownAccountSQL)...)
+	return g
 }
 
 func (x *Examination) add(f Finding) { x.Findings = append(x.Findings, f) }
@@ -175,7 +182,7 @@ func (x *Examination) replicationAccount(ctx context.Context, c Credentials) {
 		x.add(Finding{"replication-account", x.Server.Name, Fail, "none is configured", why, "name it in the configuration"})
 		return
 	}
-	g := visit(ctx, Config{Addr: x.Server.Addr(), Account: a, TLS: c.TLS})
+	g := x.login(ctx, c, a)
 	defer g.leave()
 	lines, err := g.grants(ctx)
 	if err != nil {
@@ -195,6 +202,7 @@ func (x *Examination) replicationAccount(ctx context.Context, c Credentials) {
 func gather(ctx context.Context, at position, c Credentials, by *guest) (examined, error) {
 	e := examined{boot: map[string]bootValue{}, place: at, probe: Account{User: c.Probe.User}}
 	err := by.ask(ctx, "examine", func(ctx context.Context, conn *sql.Conn) (err error) {
+		by.session.expect(factsByName.whole, marksSQL, bootSQL, namedHostsSQL)
 		if e.facts, err = lookAt(ctx, conn); err != nil {
 			return err
 		}
@@ -205,6 +213,7 @@ func gather(ctx context.Context, at position, c Credentials, by *guest) (examine
 		if e.named.unasked = by.cfg.Account != c.Control; !e.named.unasked {
 			e.named = namedHostsOf(ctx, conn)
 		}
+		by.session.expect(logStatusSQL, foreignTablesSQL)
 		e.survey(ctx, conn)
 		if isOutside(at.server) {
 			e.tables, err = tablesOf(ctx, conn)
@@ -269,13 +278,13 @@ func examineAll(ctx context.Context, chain topology.Chain, c Credentials) []Exam
 }
 
 func chainFindingsOf(chain topology.Chain, examinations []Examination) []Finding {
-	var out []Finding
+	var all [][]Finding
 	facts, tables := map[string]topology.Facts{}, map[string][]string{}
 	for _, x := range examinations {
-		out = append(out, x.Findings...)
+		all = append(all, x.Findings)
 		if x.Facts != nil {
 			facts[x.Server.Name], tables[x.Server.Name] = *x.Facts, x.gathered.tables
 		}
 	}
-	return append(out, chainFindings(chain, facts, tables)...)
+	return slices.Concat(append(all, chainFindings(chain, facts, tables))...)
 }

@@ -12,6 +12,9 @@ import (
 	"strings"
 	"time"
 
+	jsonv2 "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -71,13 +74,8 @@ func (e *idleEvent) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-func lookAtEvents(ctx context.Context, conn *sql.Conn, f *topology.Facts) error {
-	var events []byte
-	var visible bool
-	if err := conn.QueryRowContext(ctx, disabledEventsSQL).Scan(&events, &visible); err != nil {
-		return err
-	}
-	return readEvents(f, events, visible)
+func lookAtEvents(ctx context.Context, conn querier, f *topology.Facts) error {
+	return readRow(ctx, conn, disabledEventsSQL, func(r *row) error { return readEvents(f, r.bytes(), r.flag()) })
 }
 
 // readEvents notes which events are asleep because they came by replication, and,
@@ -109,90 +107,65 @@ func readEvents(f *topology.Facts, text []byte, visible bool) error {
 // even connected: longer than any policy.
 const never = 24 * time.Hour
 
-// row reads the facts, and the text of the rare ones if the statement asks for them.
-func (g *factsQuery) row(ctx context.Context, conn *sql.Conn, statement string) (f topology.Facts, rare []byte, err error) {
-	var (
-		executed, purged              string
-		settings, status, clone       []byte
-		host, sourceUUID, io, applier sql.NullString
-		heartbeatAge, queuedAge       sql.NullFloat64
-		received, ioError, sqlError   sql.NullString
-		signs                         sql.NullString
-		port, ioErrorNo, sqlErrorNo   sql.NullInt64
-		autoPosition                  sql.NullBool
-		heartbeatSeconds              sql.NullFloat64
-		delay, behind                 sql.NullInt64
-	)
-	err = conn.QueryRowContext(ctx, statement).Scan(
-		&f.UUID, &f.Version, &f.ServerID, &f.ReadOnly, &f.SuperReadOnly, &f.Offline, &executed, &purged, &settings, &status,
-		&host, &port, &sourceUUID, &io, &applier, &heartbeatAge, &queuedAge, &signs, &received, &autoPosition, &heartbeatSeconds,
-		&ioErrorNo, &ioError, &sqlErrorNo, &sqlError, &f.HangingCommits, &f.LoginsHeldBy, &f.WritesHeldBy, &delay, &behind, &clone, &rare)
-	if err != nil {
-		return f, nil, err
+// counters are the status variables of factsSQL. Those of a plugin that is not installed are missing.
+type counters struct {
+	Uptime  string `json:"uptime"`
+	On      string `json:"rpl_semi_sync_source_status"`
+	Clients string `json:"rpl_semi_sync_source_clients"`
+	Waiting string `json:"rpl_semi_sync_source_wait_sessions"`
+}
+
+// take reads the columns of factsSQL, in their order.
+func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
+	f.UUID, f.Version, f.ServerID = r.text(), r.text(), uint32(r.integer())
+	f.ReadOnly, f.SuperReadOnly, f.Offline = r.flag(), r.flag(), r.flag()
+	if f.Executed, err = topology.ParseGTIDSet(r.text()); err != nil {
+		return fmt.Errorf("gtid_executed: %w", err)
 	}
-	if f.Executed, err = topology.ParseGTIDSet(executed); err != nil {
-		return f, nil, fmt.Errorf("gtid_executed: %w", err)
+	if f.Purged, err = topology.ParseGTIDSet(r.text()); err != nil {
+		return fmt.Errorf("gtid_purged: %w", err)
 	}
-	if f.Purged, err = topology.ParseGTIDSet(purged); err != nil {
-		return f, nil, fmt.Errorf("gtid_purged: %w", err)
+	if err := g.takeSettings(r.bytes(), f); err != nil {
+		return fmt.Errorf("settings: %w", err)
 	}
-	if f.Settings, err = g.settingsOf(settings); err != nil {
-		return f, nil, fmt.Errorf("settings: %w", err)
+	var status counters
+	if err := nameValues(r.bytes(), &status); err != nil {
+		return fmt.Errorf("status: %w", err)
 	}
-	counters, err := nameValues(status)
-	if err != nil {
-		return f, nil, fmt.Errorf("status: %w", err)
-	}
-	enabled, installed := f.Settings["rpl_semi_sync_source_enabled"]
-	f.Source.Installed = installed
-	f.Source.Enabled = enabled == "ON"
-	uptime, _ := strconv.Atoi(counters["uptime"])
+	uptime, _ := strconv.Atoi(status.Uptime)
 	f.Uptime = topology.Duration(time.Duration(uptime) * time.Second)
-	f.Source.On = counters["rpl_semi_sync_source_status"] == "ON"
-	f.Source.Clients, _ = strconv.Atoi(counters["rpl_semi_sync_source_clients"])
-	f.Source.Waiting, _ = strconv.Atoi(counters["rpl_semi_sync_source_wait_sessions"])
-	f.Source.Acks, _ = strconv.Atoi(f.Settings["rpl_semi_sync_source_wait_for_replica_count"])
-	f.ReplicaSemiSync = f.Settings["rpl_semi_sync_replica_enabled"] == "ON"
-	switch {
-	case f.LoginsHeldBy == "":
-		if g.often && !f.Open() {
-			break
-		}
-		if err := lookAtEvents(ctx, conn, &f); err != nil {
-			return f, nil, err
-		}
-	case f.Source.Waiting == 0:
-		f.LoginsHeldBy = "" // it is at work, and ends by itself
+	f.Source.On = status.On == "ON"
+	f.Source.Clients, _ = strconv.Atoi(status.Clients)
+	f.Source.Waiting, _ = strconv.Atoi(status.Waiting)
+
+	host, port := r.text(), r.integer()
+	link := &topology.Link{SourceUUID: r.text(), IO: topology.ThreadState(r.text()), SQL: topology.ThreadState(r.text())}
+	link.Silence, link.Signs = topology.Duration(silence(link.IO, r.number(), r.number())), r.text()
+	received := r.text()
+	link.AutoPosition, link.Heartbeat = r.flag(), topology.Duration(r.number().Float64*float64(time.Second))
+	link.IOError = replicationError(r.integer(), r.text())
+	applierError := r.integer()
+	link.SQLError, link.Torn = replicationError(applierError, r.text()), slices.Contains(unreadable, applierError)
+	f.HangingCommits, f.LoginsHeldBy, f.WritesHeldBy = int(r.integer()), r.text(), r.text()
+	link.Delay = topology.Duration(time.Duration(r.integer()) * time.Second)
+	link.Behind = topology.Duration(time.Duration(max(r.integer(), 0)) * time.Microsecond)
+	if f.Clone, err = cloneOf(r.bytes(), f.Executed); err != nil {
+		return err
 	}
-	if f.Clone, err = cloneOf(clone, f.Executed); err != nil {
-		return f, nil, err
+	if err := g.takeRare(r.bytes(), f); err != nil {
+		return fmt.Errorf("filters: %w", err)
 	}
-	if !host.Valid || host.String == "" {
-		return f, rare, nil
+	if host == "" {
+		return nil
 	}
-	link := &topology.Link{
-		SourceAddr:   net.JoinHostPort(host.String, strconv.FormatInt(port.Int64, 10)),
-		SourceUUID:   sourceUUID.String,
-		IO:           topology.ThreadState(io.String),
-		SQL:          topology.ThreadState(applier.String),
-		AutoPosition: autoPosition.Bool,
-		Delay:        topology.Duration(time.Duration(delay.Int64) * time.Second),
-		Behind:       topology.Duration(time.Duration(max(behind.Int64, 0)) * time.Microsecond),
-		Heartbeat:    topology.Duration(heartbeatSeconds.Float64 * float64(time.Second)),
-		IOError:      replicationError(ioErrorNo.Int64, ioError.String),
-		SQLError:     replicationError(sqlErrorNo.Int64, sqlError.String),
-		Torn:         slices.Contains(unreadable, sqlErrorNo.Int64),
-	}
-	link.Signs = signs.String
-	link.Silence = topology.Duration(silence(link.IO, heartbeatAge, queuedAge))
 	if f.Clone != nil && f.Clone.Emptied {
-		received.String = "" // still shown, but of no use without the data it belongs to
+		received = "" // still shown, but of no use without the data it belongs to
 	}
-	if link.Received, err = topology.ParseGTIDSet(received.String); err != nil {
-		return f, nil, fmt.Errorf("received set: %w", err)
+	if link.Received, err = topology.ParseGTIDSet(received); err != nil {
+		return fmt.Errorf("received set: %w", err)
 	}
-	f.Link = link
-	return f, rare, nil
+	link.SourceAddr, f.Link = net.JoinHostPort(host, strconv.FormatInt(port, 10)), link
+	return nil
 }
 
 // silence is the age of the latest sign from the source. A connected link that
@@ -226,10 +199,9 @@ func replicationError(number int64, message string) string {
 }
 
 // nameValues reads what JSON_OBJECTAGG made; no rows give NULL.
-func nameValues(text []byte) (map[string]string, error) {
-	out := map[string]string{}
+func nameValues(text []byte, into any) error {
 	if len(text) == 0 {
-		return out, nil
+		return nil
 	}
-	return out, json.Unmarshal(text, &out)
+	return jsonv2.Unmarshal(text, into, jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
 }

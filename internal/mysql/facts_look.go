@@ -16,78 +16,136 @@ import (
 // statement stays there, deaf to KILL and max_execution_time, when its client has
 // gone. Were each Look to leave one behind, they would use up max_connections.
 type singleLook struct {
-	turn *semaphore.Weighted
+	turn    *semaphore.Weighted
+	session *session // nil until connected; guarded by turn
 
-	mu     sync.Mutex
-	cancel context.CancelFunc // of the one that is under way
+	mu       sync.Mutex
+	underway bool
+	givenUp  bool   // the one that is under way
+	hangUp   func() // ends the connection, or the try to get one
 }
 
 func newLooks() *singleLook {
-	return &singleLook{turn: semaphore.NewWeighted(1), cancel: func() {}}
+	return &singleLook{turn: semaphore.NewWeighted(1), hangUp: func() {}}
 }
 
 // Look gathers the full facts in one round trip, within LookTimeout. When that is
 // not enough it goes on without its caller, and the next one waits for it to end.
 func (p *Probe) Look(ctx context.Context) (*topology.Facts, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.cfg.LookTimeout)
-	defer cancel()
-	if err := p.looks.turn.Acquire(ctx, 1); err != nil {
-		return nil, wrapError("look", fmt.Errorf("an earlier one is still waiting: %w", err))
+	facts := new(topology.Facts)
+	err := p.read(ctx, func(ctx context.Context, conn querier) (err error) {
+		*facts, err = p.query.at(ctx, conn)
+		return err
+	})
+	if err != nil {
+		return nil, wrapError("look", err)
 	}
-	type seen struct {
-		facts *topology.Facts
-		err   error
+	return facts, nil
+}
+
+// read runs f on the session of the looks. After an error f may still run. Its context does not end, which saves the driver
+// the work of watching it: what ends f is the end of its connection.
+func (p *Probe) read(ctx context.Context, f func(context.Context, querier) error) error {
+	if ends, bounded := ctx.Deadline(); !bounded || time.Until(ends) > p.cfg.LookTimeout {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, p.cfg.LookTimeout)
+		defer cancel()
 	}
-	done := make(chan seen, 1)
-	own := p.looks.begin(ctx)
+	l := p.looks
+	if err := l.turn.Acquire(ctx, 1); err != nil {
+		return fmt.Errorf("an earlier one is still waiting: %w", err)
+	}
+	done := make(chan error, 1)
+	l.setUnderway(true)
 	beside(func() {
-		defer p.looks.turn.Release(1)
-		defer p.looks.giveUp()
-		facts, err := p.lookOnce(own)
-		done <- seen{facts, err}
+		old := l.session != nil
+		err := l.try(p.cfg, f)
+		if old && l.session == nil { // it may have ended long ago: only a new one tells
+			err = l.try(p.cfg, f)
+		}
+		l.setUnderway(false)
+		l.turn.Release(1)
+		done <- err
 	})
 	select {
-	case s := <-done:
-		return s.facts, wrapError("look", s.err)
+	case err := <-done:
+		return err
 	case <-ctx.Done():
-		return nil, wrapError("look", ctx.Err())
+		return ctx.Err()
 	}
 }
 
-func (p *Probe) lookOnce(ctx context.Context) (*topology.Facts, error) {
-	greet, cancel := context.WithTimeout(ctx, greetingPatience)
+// try runs f on the standing session or a new one, and drops a session that is broken.
+func (l *singleLook) try(cfg Config, f func(context.Context, querier) error) error {
+	if l.session == nil {
+		if err := l.connect(cfg); err != nil {
+			return err
+		}
+	}
+	err := f(context.Background(), l.session)
+	if err != nil && (noAnswer(err) || !l.session.IsValid()) {
+		l.drop()
+	}
+	return err
+}
+
+func (l *singleLook) connect(cfg Config) error {
+	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	conn, err := p.facts.db.Conn(greet)
-	if err != nil {
-		return nil, err
+	l.endsBy(cancel)
+	cfg.Timeout = greetingPatience
+	g := visit(ctx, cfg, stays)
+	if g.err != nil {
+		return g.err
 	}
-	defer conn.Close()
-	facts, err := p.query.at(ctx, conn)
-	return &facts, err
+	conn, tcp := g.session.wire, g.tcp
+	if err := g.within(ctx, "log in", func(ctx context.Context) error { return goHome(ctx, conn) }); err != nil {
+		g.leave()
+		return err
+	}
+	l.session = &session{wire: conn, forget: func() {}}
+	l.endsBy(func() { tcp.Close() })
+	return nil
 }
 
-// begin is the context of a look that outlives its caller.
-func (l *singleLook) begin(ctx context.Context) context.Context {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+func (l *singleLook) drop() {
+	if l.session != nil {
+		l.session.Close()
+		l.session = nil
+	}
+}
+
+func (l *singleLook) setUnderway(underway bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.cancel = cancel
-	return ctx
+	l.underway, l.givenUp = underway, false
+}
+
+// endsBy says how to give up from now on, and does it if that was asked for.
+func (l *singleLook) endsBy(hangUp func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.hangUp = hangUp; l.givenUp {
+		hangUp()
+	}
 }
 
 // giveUp ends the connection of the look that is under way, if there is one.
 func (l *singleLook) giveUp() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.cancel()
-	l.cancel = func() {} // that one keeps its context
+	if l.underway {
+		l.givenUp = true
+		l.hangUp()
+	}
 }
 
-// end gives up and returns when nothing is under way any more.
+// end gives up, and returns when nothing is under way and the session has ended.
 func (l *singleLook) end() {
 	l.giveUp()
 	_ = l.turn.Acquire(context.Background(), 1)
-	l.turn.Release(1)
+	defer l.turn.Release(1)
+	l.drop()
 }
 
 // helpers take work from beside.

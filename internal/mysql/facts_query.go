@@ -1,12 +1,15 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -28,27 +31,43 @@ type factsQuery struct {
 type settings struct {
 	text   uint64
 	values map[string]string
+	// source and offers are what they say of semi-sync.
+	source topology.SourceSemiSync
+	offers bool
 }
+
+var commonValues = map[string]string{"ON": "ON", "OFF": "OFF", "1": "1", "STRICT": "STRICT", "ABORT_SERVER": "ABORT_SERVER"}
 
 var settingsSeed = maphash.MakeSeed()
 
-func (g *factsQuery) settingsOf(text []byte) (map[string]string, error) {
-	hash := maphash.Bytes(settingsSeed, text)
-	if known := g.latest.Load(); known != nil && known.text == hash {
-		return known.values, nil
+func (g *factsQuery) takeSettings(text []byte, f *topology.Facts) (err error) {
+	known := g.latest.Load()
+	if known == nil || known.text != maphash.Bytes(settingsSeed, text) {
+		if known, err = settingsOf(text); err != nil {
+			return err
+		}
+		g.latest.Store(known)
 	}
-	read, err := nameValues(text)
-	if err != nil {
+	f.Settings, f.Source, f.ReplicaSemiSync = known.values, known.source, known.offers
+	return nil
+}
+
+func settingsOf(text []byte) (*settings, error) {
+	read := make(map[string]string, len(variables))
+	if err := nameValues(text, &read); err != nil {
 		return nil, err
 	}
-	values := make(map[string]string, len(read))
+	s := &settings{text: maphash.Bytes(settingsSeed, text), values: make(map[string]string, len(read))}
 	for _, v := range variables {
 		if value, there := read[v.name]; there {
-			values[v.name] = value // the name is kept once for all servers
+			s.values[v.name] = cmp.Or(commonValues[value], value) // both are kept once for all servers
 		}
 	}
-	g.latest.Store(&settings{hash, values})
-	return values, nil
+	enabled, installed := read["rpl_semi_sync_source_enabled"]
+	s.source.Installed, s.source.Enabled = installed, enabled == "ON"
+	s.source.Acks, _ = strconv.Atoi(read["rpl_semi_sync_source_wait_for_replica_count"])
+	s.offers = read["rpl_semi_sync_replica_enabled"] == "ON"
+	return s, nil
 }
 
 // rareFacts are those that a person changes, now and then. They are read once a minute.
@@ -61,7 +80,7 @@ type rareFacts struct {
 const rareEvery = time.Minute
 
 // at gathers the facts of the server in one round trip, and one more for its events.
-func (g *factsQuery) at(ctx context.Context, conn *sql.Conn) (topology.Facts, error) {
+func (g *factsQuery) at(ctx context.Context, conn querier) (topology.Facts, error) {
 	f, err := g.look(ctx, conn)
 	if err != nil {
 		return f, err
@@ -72,14 +91,14 @@ func (g *factsQuery) at(ctx context.Context, conn *sql.Conn) (topology.Facts, er
 	return f, nil
 }
 
-func (g *factsQuery) look(ctx context.Context, conn *sql.Conn) (topology.Facts, error) {
+func (g *factsQuery) look(ctx context.Context, conn querier) (topology.Facts, error) {
 	if !g.byTable.Load() {
-		f, err := g.read(ctx, conn, settingsByName)
+		f, err := g.read(ctx, conn, factsByName)
 		if number := serverNumber(err); number != errUnknownVariable && !noClones(number) {
 			return f, err
 		}
 	}
-	f, err := g.read(ctx, conn, settingsByTable)
+	f, err := g.read(ctx, conn, factsByTable)
 	if err != nil {
 		return f, err
 	}
@@ -88,13 +107,12 @@ func (g *factsQuery) look(ctx context.Context, conn *sql.Conn) (topology.Facts, 
 		return !v.old && !there
 	})
 	if _, installed := f.Settings["clone_valid_donor_list"]; installed {
-		var text []byte
-		err = conn.QueryRowContext(ctx, "SELECT "+latestCloneSQL).Scan(&text)
+		err = readRow(ctx, conn, "SELECT "+latestCloneSQL, func(r *row) (err error) {
+			f.Clone, err = cloneOf(r.bytes(), f.Executed)
+			return err
+		})
 		if noClones(serverNumber(err)) {
 			lacks, err = true, nil
-		}
-		if err == nil {
-			f.Clone, err = cloneOf(text, f.Executed)
 		}
 	}
 	g.byTable.Store(lacks)
@@ -105,42 +123,63 @@ func (g *factsQuery) look(ctx context.Context, conn *sql.Conn) (topology.Facts, 
 // of an older setup may not be allowed to read them.
 func noClones(number uint16) bool { return number == errNoSuchTable || number == errTableDenied }
 
-// clonesBy is the expression of the latest clone that goes with that of the settings. The variable that the first one
-// names exists where the tables do.
-var clonesBy = map[string]string{settingsByName: latestCloneSQL, settingsByTable: "NULL"}
+// factsStatements are factsSQL without the rare facts, and with them.
+type factsStatements struct{ usual, whole string }
 
-// usualFacts are the statements without the rare facts, by the expression of the settings.
-var usualFacts = map[string]string{
-	settingsByName:  fmt.Sprintf(factsSQL, settingsByName, clonesBy[settingsByName], "NULL"),
-	settingsByTable: fmt.Sprintf(factsSQL, settingsByTable, clonesBy[settingsByTable], "NULL"),
+// The settings by name include a variable that exists where the tables of the clones do.
+var factsByName, factsByTable = factsWith(settingsByName, latestCloneSQL), factsWith(settingsByTable, "NULL")
+
+func factsWith(settings, clone string) factsStatements {
+	return factsStatements{fmt.Sprintf(factsSQL, settings, clone, "NULL"), fmt.Sprintf(factsSQL, settings, clone, filtersSQL)}
 }
 
-func isUsual(query string) bool {
-	return query == usualFacts[settingsByName] || query == usualFacts[settingsByTable]
-}
+func isUsual(query string) bool { return query == factsByName.usual || query == factsByTable.usual }
 
 // read asks for the rare facts as well when they are due.
-func (g *factsQuery) read(ctx context.Context, conn *sql.Conn, settings string) (topology.Facts, error) {
-	rare, statement := g.rare.Load(), usualFacts[settings]
-	if rare == nil || time.Since(rare.read) > rareEvery {
-		statement = fmt.Sprintf(factsSQL, settings, clonesBy[settings], filtersSQL)
+func (g *factsQuery) read(ctx context.Context, conn querier, by factsStatements) (f topology.Facts, err error) {
+	statement := by.usual
+	if rare := g.rare.Load(); rare == nil || time.Since(rare.read) > rareEvery {
+		statement = by.whole
 	}
-	f, text, err := g.row(ctx, conn, statement)
-	if err != nil {
+	if err := readRow(ctx, conn, statement, func(r *row) error { return g.take(r, &f) }); err != nil {
 		return f, err
 	}
+	switch {
+	case f.LoginsHeldBy == "" && (f.Open() || !g.often):
+		err = lookAtEvents(ctx, conn, &f)
+	case f.Source.Waiting == 0:
+		f.LoginsHeldBy = "" // it is at work, and ends by itself
+	}
+	return f, err
+}
+
+// takeRare keeps the rare facts, if there is a text of them.
+func (g *factsQuery) takeRare(text []byte, f *topology.Facts) error {
+	rare := g.rare.Load()
 	if len(text) > 0 {
 		rare = &rareFacts{read: time.Now()}
 		if err := json.Unmarshal(text, rare); err != nil {
-			return f, fmt.Errorf("filters: %w", err)
+			return err
 		}
 		g.rare.Store(rare)
 	}
+	if rare == nil {
+		return errors.New("the server's answer lacks them")
+	}
 	f.Channels = rare.Channels
-	return f, nil
+	return nil
+}
+
+// on is at, for a session of a pool.
+func (g *factsQuery) on(ctx context.Context, conn *sql.Conn) (f topology.Facts, err error) {
+	err = direct(conn, func(conn querier) error {
+		f, err = g.at(ctx, conn)
+		return err
+	})
+	return f, err
 }
 
 // lookAt is for callers that look once. It leaves out what a survey finds.
 func lookAt(ctx context.Context, conn *sql.Conn) (topology.Facts, error) {
-	return new(factsQuery).at(ctx, conn)
+	return new(factsQuery).on(ctx, conn)
 }

@@ -13,12 +13,12 @@ import (
 func TestFactsByNameAndByTableAreTheSame(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	for _, node := range []*realNode{w.A.(*realNode), w.B.(*realNode)} {
-		conn, err := node.server.sessions.db.Conn(ctx)
+		conn, err := node.server.sessions.Connect(ctx)
 		require.NoError(t, err)
 		defer conn.Close()
-		byName, err := new(factsQuery).read(ctx, conn, settingsByName)
+		byName, err := new(factsQuery).read(ctx, conn.(querier), factsByName)
 		require.NoError(t, err)
-		byTable, err := new(factsQuery).read(ctx, conn, settingsByTable)
+		byTable, err := new(factsQuery).read(ctx, conn.(querier), factsByTable)
 		require.NoError(t, err)
 		assert.Equal(t, byTable.Settings, byName.Settings)
 		assert.NotEmpty(t, byName.Settings)

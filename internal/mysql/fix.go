@@ -119,7 +119,7 @@ func (f Fix) look(ctx context.Context, c Credentials) (Requirement, examined, er
 	if i < 0 {
 		return Requirement{}, examined{}, errors.New("there is no such requirement")
 	}
-	control := visit(ctx, Config{Addr: f.Server.Addr(), Account: c.Control, TLS: c.TLS})
+	control := visit(ctx, Config{Addr: f.Server.Addr(), Account: c.Control, TLS: c.TLS}, stays)
 	defer control.leave()
 	e, err := gather(ctx, f.at, c, control)
 	e.mayPersistOnly = mayPersistOnly(ctx, f.Server, c)

@@ -26,7 +26,8 @@ func TestFreeLoginsWaitsForSessionsInUse(t *testing.T) {
 
 	// A look that began just before the statement fails, and keeps its session.
 	require.NoError(t, a.server.read(ctx, "events", 5*time.Second, func(ctx context.Context, conn *sql.Conn) error {
-		require.NotZero(t, serverNumber(lookAtEvents(ctx, conn, new(topology.Facts))), "the server ended the query")
+		err := direct(conn, func(conn querier) error { return lookAtEvents(ctx, conn, new(topology.Facts)) })
+		require.NotZero(t, serverNumber(err), "the server ended the query")
 		return conn.PingContext(ctx)
 	}))
 

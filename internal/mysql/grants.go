@@ -109,7 +109,7 @@ func grantee(a Account) string { return sqltext.String(a.User) + "@'%'" }
 // MissingGrants logs in with the configured account and returns the statements that
 // give it what it lacks of the privileges on *.*, none when it lacks nothing.
 func MissingGrants(ctx context.Context, cfg Config, privileges []string) ([]string, error) {
-	g := visit(ctx, cfg)
+	g := visit(ctx, cfg, stays)
 	defer g.leave()
 	lines, err := g.grants(ctx)
 	if err != nil {

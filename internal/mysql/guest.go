@@ -18,52 +18,62 @@ import (
 
 // guest is a session that one account has for a while: to log in is most of the work, for the server too.
 type guest struct {
-	cfg  Config
-	tcp  net.Conn
-	wire wire
-	err  error // why there is none
+	cfg     Config
+	tcp     net.Conn
+	session ahead
+	err     error // why there is none
 	// db and conn are the same session, once ask has been used.
 	db   *sql.DB
 	conn *sql.Conn
 }
 
+// purpose is what a guest comes for.
+type purpose int
+
+const (
+	stays    purpose = iota // for any statements, and for any time
+	examines                // for some queries, which it may send several at a time
+)
+
 // visit logs in. What went wrong is told by the questions.
-func visit(ctx context.Context, cfg Config) *guest {
+func visit(ctx context.Context, cfg Config, why purpose) *guest {
 	g := &guest{cfg: cfg}
 	if g.cfg, g.err = cfg.withDefaults(); g.err != nil {
 		return g
 	}
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.Timeout)
 	defer cancel()
-	stop := func() bool { return true }
-	d := g.cfg.driverConfig()
-	d.DialFunc = func(_ context.Context, network, addr string) (net.Conn, error) {
-		tcp, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, addr)
-		if err == nil {
-			g.tcp, stop = tcp, context.AfterFunc(ctx, func() { tcp.Close() })
-		}
-		return tcp, err
+	dialer, d := net.Dialer{Timeout: connectTimeout}, g.cfg.driverConfig()
+	if why == examines {
+		dialer.KeepAlive, d.MultiStatements = -1, true
 	}
+	tcp, err := dialer.DialContext(ctx, d.Net, d.Addr)
+	if err != nil {
+		g.err = cmp.Or(ctx.Err(), err)
+		return g
+	}
+	g.tcp = tcp
+	defer context.AfterFunc(ctx, func() { tcp.Close() })()
+	d.Timeout, d.DialFunc = 0, func(context.Context, string, string) (net.Conn, error) { return tcp, nil }
 	connector, err := mysqldriver.NewConnector(d)
 	if err != nil {
-		g.err = err
+		g.err = errors.Join(err, tcp.Close())
 		return g
 	}
 	conn, err := connector.Connect(context.WithoutCancel(ctx))
-	stop()
 	if err != nil {
 		g.err = cmp.Or(ctx.Err(), err)
 		return g
 	}
 	var ok bool
-	if g.wire, ok = conn.(wire); !ok {
+	if g.session.wire, ok = conn.(wire); !ok {
 		g.err = errors.Join(errDriver, conn.Close())
 	}
 	return g
 }
 
 // Connect implements driver.Connector: the session is there already.
-func (g *guest) Connect(context.Context) (driver.Conn, error) { return g.wire, nil }
+func (g *guest) Connect(context.Context) (driver.Conn, error) { return &g.session, nil }
 
 // Driver implements driver.Connector.
 func (*guest) Driver() driver.Driver { return mysqldriver.MySQLDriver{} }
@@ -100,7 +110,7 @@ func (g *guest) ask(ctx context.Context, op string, f func(context.Context, *sql
 // lines are the first column of an answer.
 func (g *guest) lines(ctx context.Context, op, statement string) (lines []string, err error) {
 	return lines, g.within(ctx, op, func(ctx context.Context) error {
-		rows, err := g.wire.QueryContext(ctx, statement, nil)
+		rows, err := g.session.QueryContext(ctx, statement, nil)
 		if err != nil {
 			return err
 		}
@@ -128,8 +138,8 @@ func (g *guest) leave() {
 	if g.db != nil {
 		g.db.Close()
 	}
-	if g.wire != nil {
-		g.wire.Close() // once more does no harm
+	if g.session.wire != nil {
+		g.session.Close() // once more does no harm
 	}
 }
 
@@ -154,7 +164,7 @@ func withConn(ctx context.Context, cfg Config, op string, f func(context.Context
 	}
 	ctx, cancel := context.WithTimeout(ctx, cfg.Timeout)
 	defer cancel()
-	g := visit(ctx, cfg)
+	g := visit(ctx, cfg, stays)
 	defer g.leave()
 	return g.ask(ctx, op, f)
 }

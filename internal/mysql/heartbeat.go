@@ -109,15 +109,17 @@ func (h *heartbeatSession) hangUp() {
 // of this server and the master: for people to read, and to decide nothing by.
 // Any error, such as that there is no heartbeat, means that it is not known.
 func (p *Probe) Lag(ctx context.Context) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.cfg.LookTimeout)
-	defer cancel()
-	conn, err := p.facts.db.Conn(ctx)
-	if err != nil {
-		return 0, wrapError("heartbeat lag", err)
-	}
-	defer conn.Close()
 	var age int64
-	if err := conn.QueryRowContext(ctx, lagSQL).Scan(&age); err != nil {
+	err := p.read(ctx, func(ctx context.Context, conn querier) error {
+		return readRow(ctx, conn, lagSQL, func(r *row) error {
+			newest := r.number()
+			if age = int64(newest.Float64); !newest.Valid {
+				return errors.New("no heartbeat has arrived")
+			}
+			return nil
+		})
+	})
+	if err != nil {
 		return 0, wrapError("heartbeat lag", err)
 	}
 	return time.Duration(max(age, 0)) * time.Microsecond, nil

@@ -23,6 +23,7 @@ func newLine(conn driver.Conn, socket *socket, lost func()) *line {
 	l := &line{socket: socket, answer: make(chan error, 1), ended: make(chan struct{})}
 	socket.hold()
 	go func() {
+		defer close(l.answer)
 		defer close(l.ended)
 		defer conn.Close() // says goodbye to a server that still listens
 		for {
@@ -46,10 +47,11 @@ func (l *line) ping(ctx context.Context) error {
 		return driver.ErrBadConn
 	}
 	select {
-	case err := <-l.answer:
+	case err, answered := <-l.answer:
+		if !answered { // it ended before the ping was sent
+			return driver.ErrBadConn
+		}
 		return err
-	case <-l.ended: // before it was sent
-		return driver.ErrBadConn
 	case <-ctx.Done():
 		return ctx.Err()
 	}

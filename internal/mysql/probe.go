@@ -17,7 +17,6 @@ import (
 // hangs never makes a server look dead. They may be called from several goroutines.
 type Probe struct {
 	cfg      Config
-	facts    *sessions
 	line     *line // nil until connected; guarded by turn
 	lost     chan struct{}
 	greeting *greeting // a handshake that outlived the Ping that began it; guarded by turn
@@ -33,11 +32,9 @@ func NewProbe(cfg Config) (*Probe, error) {
 	if err != nil {
 		return nil, err
 	}
-	facts, err := openSessions(cfg, 1)
-	if err != nil {
-		return nil, err
-	}
-	return &Probe{cfg: cfg, facts: facts, lost: make(chan struct{}, 1), turn: semaphore.NewWeighted(1), heart: newHeart(), looks: newLooks(), query: factsQuery{often: true, survey: survey{sessions: facts}}}, nil
+	p := &Probe{cfg: cfg, lost: make(chan struct{}, 1), turn: semaphore.NewWeighted(1), heart: newHeart(), looks: newLooks(), query: factsQuery{often: true}}
+	p.query.survey.sessions = rareSessions{&p.cfg}
+	return p, nil
 }
 
 // Close ends the probe's connections, once no call uses them any more.
@@ -57,7 +54,7 @@ func (p *Probe) Close() error {
 		p.greeting.abandon()
 		p.greeting = nil
 	}
-	return p.facts.db.Close()
+	return nil
 }
 
 // Ping asks for a sign of life within ctx (LookTimeout when it has no deadline). A broken connection is replaced within

@@ -384,7 +384,7 @@ func plugin(variable, old string) func(examined) (string, bool) {
 
 // judge applies the whole table to one server.
 func judge(server string, e examined) []Finding {
-	var out []Finding
+	out := make([]Finding, 0, len(requirements))
 	for _, r := range requirements {
 		found, met := r.check(e)
 		f := Finding{Requirement: r.Name, Server: server, Level: OK, Found: found, Why: r.Why}

@@ -58,7 +58,7 @@ func (s *Server) Close() error {
 func (s *Server) Look(ctx context.Context) (facts topology.Facts, err error) {
 	s.standByStill()
 	err = s.read(ctx, "look", s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) error {
-		facts, err = s.query.at(ctx, conn)
+		facts, err = s.query.on(ctx, conn)
 		return err
 	})
 	return facts, err

@@ -24,12 +24,20 @@ type sessions struct {
 	own map[uint64]bool
 }
 
-func openSessions(cfg Config, most int) (*sessions, error) {
+// newSessions makes single sessions, and has no pool.
+func newSessions(cfg Config) (*sessions, error) {
 	connector, err := mysqldriver.NewConnector(cfg.driverConfig())
 	if err != nil {
 		return nil, fmt.Errorf("server %s: %w", cfg.Addr, err)
 	}
-	p := &sessions{connector: connector, admit: cfg.Admit, own: map[uint64]bool{}}
+	return &sessions{connector: connector, admit: cfg.Admit, own: map[uint64]bool{}}, nil
+}
+
+func openSessions(cfg Config, most int) (*sessions, error) {
+	p, err := newSessions(cfg)
+	if err != nil {
+		return nil, err
+	}
 	p.db = sql.OpenDB(p)
 	p.db.SetMaxOpenConns(most)
 	p.db.SetMaxIdleConns(most)
@@ -84,6 +92,21 @@ func (p *sessions) owns(id uint64) bool {
 	defer p.mu.Unlock()
 	return p.own[id]
 }
+
+// rareSessions makes a session now and then, and keeps nothing in between. It implements driver.Connector.
+type rareSessions struct{ cfg *Config }
+
+// Connect implements driver.Connector.
+func (r rareSessions) Connect(ctx context.Context) (driver.Conn, error) {
+	p, err := newSessions(*r.cfg)
+	if err != nil {
+		return nil, err
+	}
+	return p.Connect(ctx)
+}
+
+// Driver implements driver.Connector.
+func (rareSessions) Driver() driver.Driver { return mysqldriver.MySQLDriver{} }
 
 var errDriver = errors.New("the MySQL driver's connection lacks a method")
 
@@ -157,27 +180,12 @@ func goHome(ctx context.Context, conn wire) error {
 	return nil
 }
 
-func sessionID(ctx context.Context, conn wire) (uint64, error) {
-	rows, err := conn.QueryContext(ctx, sessionIDSQL, nil)
-	if err != nil {
-		return 0, err
-	}
-	defer rows.Close()
-	row := make([]driver.Value, 1)
-	if err := rows.Next(row); err != nil {
-		return 0, err
-	}
-	switch id := row[0].(type) {
-	case uint64:
-		return id, nil
-	case int64:
-		return uint64(id), nil
-	case []byte:
-		var n uint64
-		_, err := fmt.Sscan(string(id), &n)
-		return n, err
-	}
-	return 0, fmt.Errorf("connection id has type %T", row[0])
+func sessionID(ctx context.Context, conn wire) (id uint64, err error) {
+	err = readRow(ctx, conn, sessionIDSQL, func(r *row) error {
+		id = uint64(r.integer())
+		return nil
+	})
+	return id, err
 }
 
 // idOf is the server's id of a connection taken from the pool.

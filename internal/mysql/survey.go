@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +20,7 @@ const surveyEvery = 5 * time.Minute
 // when the disk is full, which no KILL ends. So it is asked on a session of its own,
 // one at a time, and every look has what the latest one found.
 type survey struct {
-	sessions *sessions
+	sessions driver.Connector
 
 	mu     sync.Mutex
 	found  surveyed
@@ -53,7 +54,7 @@ func (s *survey) at(ctx context.Context, uptime topology.Duration) surveyed {
 		return surveyed{}
 	}
 	s.mu.Lock()
-	if restarted := uptime < s.uptime; s.done == nil || s.over() && (restarted || time.Since(s.asked) > surveyEvery) {
+	if restarted := uptime < s.uptime; s.done == nil || (restarted || time.Since(s.asked) > surveyEvery) && s.over() {
 		if restarted {
 			s.found.unloggedKnown = false
 		}
@@ -90,7 +91,8 @@ func (s *survey) over() bool {
 
 // begin asks without its caller. The caller holds mu.
 func (s *survey) begin(ctx context.Context, uptime topology.Duration) {
-	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	s.cancel = cancel
 	done := make(chan struct{})
 	s.done, s.asked, s.uptime = done, time.Now(), uptime
 	if s.begun.IsZero() {
@@ -98,7 +100,13 @@ func (s *survey) begin(ctx context.Context, uptime topology.Duration) {
 	}
 	before := s.found
 	go func() {
-		defer close(done)
+		defer func() {
+			cancel()
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.cancel = func() {} // that one keeps the contexts of its caller in memory
+			close(done)
+		}()
 		db := sql.OpenDB(s.sessions)
 		defer db.Close()
 		conn, err := db.Conn(ctx)
@@ -204,7 +212,10 @@ func unloggedOf(ctx context.Context, conn *sql.Conn) ([]string, error) {
 func partial(settings map[string]string, filters, unlogged []string) []string {
 	var out []string
 	for _, d := range topology.DurableSettings {
-		if value, known := settings[d.Name]; known && d.Partial && !d.Met(value) {
+		if !d.Partial {
+			continue
+		}
+		if value, known := settings[d.Name]; known && !d.Met(value) {
 			out = append(out, d.Name+" = "+value)
 		}
 	}

@@ -72,8 +72,10 @@ func (d DurableSetting) Met(value string) bool {
 func (f Facts) Weakness(mayAck, isMaster bool) []string {
 	var out []string
 	for _, d := range DurableSettings {
-		value, known := f.Settings[d.Name]
-		if known && d.at(mayAck, isMaster) && !d.Met(value) {
+		if !d.at(mayAck, isMaster) {
+			continue
+		}
+		if value, known := f.Settings[d.Name]; known && !d.Met(value) {
 			out = append(out, fmt.Sprintf("%s is %s, should be %s: %s", d.Name, value, d.Right[0], d.Why))
 		}
 	}

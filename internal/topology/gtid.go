@@ -29,17 +29,18 @@ type gtidSpan struct{ first, last int64 }
 // ParseGTIDSet reads a set as servers print it. White space between items is
 // allowed, since servers print newlines. The error names the item at fault.
 func ParseGTIDSet(text string) (GTIDSet, error) {
-	spans := map[string][]gtidSpan{}
-	for _, item := range strings.Split(text, ",") {
+	var lines []gtidLine
+	for item := range strings.SplitSeq(text, ",") {
 		item = strings.TrimSpace(item)
 		if item == "" {
 			continue
 		}
-		if err := parseGTIDItem(item, spans); err != nil {
+		var err error
+		if lines, err = appendGTIDItem(lines, item); err != nil {
 			return GTIDSet{}, err
 		}
 	}
-	return gtidSetOf(spans), nil
+	return gtidSetOf(lines), nil
 }
 
 // MustGTIDSet is ParseGTIDSet for constants in tests and fakes; it panics on bad text.
@@ -59,17 +60,17 @@ func GTIDSpan(origin string, first, last int64) GTIDSet {
 	return GTIDSet{lines: []gtidLine{{origin, []gtidSpan{{first, last}}}}}
 }
 
-func parseGTIDItem(item string, spans map[string][]gtidSpan) error {
-	fields := strings.Split(item, ":")
-	uuid := strings.ToLower(strings.TrimSpace(fields[0]))
+func appendGTIDItem(lines []gtidLine, item string) ([]gtidLine, error) {
+	uuid, fields, found := strings.Cut(item, ":")
+	uuid = strings.ToLower(strings.TrimSpace(uuid))
 	if !isUUID(uuid) {
-		return fmt.Errorf("GTID set: %q does not start with a server UUID", item)
+		return nil, fmt.Errorf("GTID set: %q does not start with a server UUID", item)
 	}
-	if len(fields) < 2 {
-		return fmt.Errorf("GTID set: %q has no transaction numbers after the UUID", item)
+	if !found {
+		return nil, fmt.Errorf("GTID set: %q has no transaction numbers after the UUID", item)
 	}
-	origin, numbers := uuid, 0
-	for _, field := range fields[1:] {
+	origin, before := uuid, len(lines)
+	for field := range strings.SplitSeq(fields, ":") {
 		field = strings.TrimSpace(field)
 		if isGTIDTag(field) {
 			origin = uuid + ":" + strings.ToLower(field)
@@ -77,15 +78,18 @@ func parseGTIDItem(item string, spans map[string][]gtidSpan) error {
 		}
 		span, err := parseGTIDSpan(field)
 		if err != nil {
-			return fmt.Errorf("GTID set: %q in %q: %w", field, item, err)
+			return nil, fmt.Errorf("GTID set: %q in %q: %w", field, item, err)
 		}
-		spans[origin] = append(spans[origin], span)
-		numbers++
+		if len(lines) == before || lines[len(lines)-1].origin != origin {
+			lines = append(lines, gtidLine{origin: origin})
+		}
+		last := &lines[len(lines)-1]
+		last.runs = append(last.runs, span)
 	}
-	if numbers == 0 {
-		return fmt.Errorf("GTID set: %q has no transaction numbers after the tag", item)
+	if len(lines) == before {
+		return nil, fmt.Errorf("GTID set: %q has no transaction numbers after the tag", item)
 	}
-	return nil
+	return lines, nil
 }
 
 func parseGTIDSpan(field string) (gtidSpan, error) {
@@ -135,20 +139,27 @@ func isGTIDTag(s string) bool {
 	return true
 }
 
-func gtidSetOf(spans map[string][]gtidSpan) GTIDSet {
-	var set GTIDSet
-	for origin, runs := range spans {
-		if runs = joinSpans(runs); len(runs) > 0 {
-			set.lines = append(set.lines, gtidLine{origin, runs})
+// gtidSetOf takes over lines in any order, also several of one origin.
+func gtidSetOf(lines []gtidLine) GTIDSet {
+	slices.SortFunc(lines, func(a, b gtidLine) int { return strings.Compare(a.origin, b.origin) })
+	out := lines[:0]
+	for _, line := range lines {
+		if n := len(out); n > 0 && out[n-1].origin == line.origin {
+			out[n-1].runs = append(out[n-1].runs, line.runs...)
+			continue
 		}
+		out = append(out, line)
 	}
-	slices.SortFunc(set.lines, func(a, b gtidLine) int { return strings.Compare(a.origin, b.origin) })
-	return set
+	for i := range out {
+		out[i].runs = joinSpans(out[i].runs)
+	}
+	return GTIDSet{out}
 }
 
+// joinSpans works in place.
 func joinSpans(runs []gtidSpan) []gtidSpan {
 	slices.SortFunc(runs, func(a, b gtidSpan) int { return cmp.Compare(a.first, b.first) })
-	var out []gtidSpan
+	out := runs[:0]
 	for _, run := range runs {
 		if n := len(out); n > 0 && run.first <= out[n-1].last+1 {
 			out[n-1].last = max(out[n-1].last, run.last)
@@ -270,7 +281,7 @@ func (s GTIDSet) Union(other GTIDSet) GTIDSet {
 	if other.Contains(s) {
 		return other
 	}
-	out := GTIDSet{lines: make([]gtidLine, 0, len(s.lines)+len(other.lines))}
+	out := GTIDSet{lines: make([]gtidLine, 0, max(len(s.lines), len(other.lines)))}
 	i, j := 0, 0
 	for i < len(s.lines) && j < len(other.lines) {
 		switch a, b := s.lines[i], other.lines[j]; strings.Compare(a.origin, b.origin) {
@@ -281,7 +292,7 @@ func (s GTIDSet) Union(other GTIDSet) GTIDSet {
 			out.lines = append(out.lines, b)
 			j++
 		default:
-			out.lines = append(out.lines, gtidLine{a.origin, joinSpans(append(append([]gtidSpan(nil), a.runs...), b.runs...))})
+			out.lines = append(out.lines, gtidLine{a.origin, joinSpans(slices.Concat(a.runs, b.runs))})
 			i, j = i+1, j+1
 		}
 	}

@@ -1,0 +1,105 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"sync"
+)
+
+// querier is a session as the driver has it. Looks go without database/sql, which copies each value and starts a goroutine
+// for each query: a watcher has thousands of looks in a second.
+type querier = driver.QueryerContext
+
+// direct gives f the driver's session below conn.
+func direct(conn *sql.Conn, f func(querier) error) error {
+	return conn.Raw(func(c any) error { return f(c.(querier)) })
+}
+
+// readRow has read take the values of the one row that a query answers with.
+func readRow(ctx context.Context, conn querier, query string, read func(*row) error) error {
+	rows, err := conn.QueryContext(ctx, query, nil)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	r, n := spareRows.Get().(*row), len(rows.Columns())
+	defer spareRows.Put(r)
+	*r = row{values: slices.Grow(r.values[:0], n)[:n]}
+	if err := rows.Next(r.values); errors.Is(err, io.EOF) {
+		return sql.ErrNoRows
+	} else if err != nil {
+		return err
+	}
+	err = read(r)
+	if r.taken != len(r.values) && err == nil {
+		err = fmt.Errorf("the answer has %d columns, not %d", len(r.values), r.taken)
+	}
+	if end := rows.Next(r.values); end != nil && !errors.Is(end, io.EOF) { // a server may send an error after the row
+		return end
+	}
+	return cmp.Or(r.err, err)
+}
+
+var spareRows = sync.Pool{New: func() any { return new(row) }}
+
+// row gives one value after the other. NULL is empty or 0, and the first value that does not fit is readRow's error.
+type row struct {
+	values []driver.Value
+	taken  int
+	err    error
+}
+
+func (r *row) next() driver.Value {
+	if r.taken++; r.taken > len(r.values) {
+		return nil
+	}
+	return r.values[r.taken-1]
+}
+
+// bytes are the driver's own, and valid while the row is read.
+func (r *row) bytes() []byte {
+	switch v := r.next().(type) {
+	case nil:
+		return nil
+	case []byte:
+		return v
+	default:
+		return fmt.Append(nil, v)
+	}
+}
+
+func (r *row) text() string { return string(r.bytes()) }
+
+// number is exact up to 2^53. Which type a number comes in depends on the server's version, and on whether the statement
+// was prepared.
+func (r *row) number() sql.NullFloat64 {
+	var n float64
+	var err error
+	switch v := r.next().(type) {
+	case nil:
+		return sql.NullFloat64{}
+	case int64:
+		n = float64(v)
+	case float64:
+		n = v
+	case []byte:
+		n, err = strconv.ParseFloat(string(v), 64)
+	default:
+		n, err = strconv.ParseFloat(fmt.Sprint(v), 64)
+	}
+	if err != nil && r.err == nil {
+		r.err = fmt.Errorf("column %d: %w", r.taken, err)
+	}
+	return sql.NullFloat64{Float64: n, Valid: true}
+}
+
+func (r *row) integer() int64 { return int64(r.number().Float64) }
+
+func (r *row) flag() bool { return r.integer() != 0 }
