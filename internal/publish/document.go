@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
+
+	jsonv2 "github.com/go-json-experiment/json"
 )
 
 // APIVersion is the document format that this package reads and writes.
@@ -53,6 +54,13 @@ type Product struct {
 	Protected bool     `json:"protected"` // whether an acknowledged write is on two servers
 }
 
+// Equal says whether both tell the same.
+func (p Product) Equal(other Product) bool {
+	same := func(a, b *Server) bool { return a == b || a != nil && b != nil && *a == *b }
+	return p.Epoch == other.Epoch && p.State == other.State && p.Protected == other.Protected && slices.Equal(p.Readers, other.Readers) &&
+		same(p.Writer, other.Writer) && same(p.Candidate, other.Candidate) && same(p.Slave, other.Slave) && same(p.Dump, other.Dump)
+}
+
 // Server is an address that clients connect to.
 type Server struct {
 	Host       string `json:"host"`
@@ -67,14 +75,28 @@ func Decode(body []byte) (*Document, error) {
 	if len(body) > MaxBytes {
 		return nil, fmt.Errorf("%w: %d bytes, at most %d are read", ErrMalformed, len(body), MaxBytes)
 	}
-	var d Document
-	if err := json.Unmarshal(body, &d); err != nil || d.APIVersion != APIVersion {
+	d, err := unmarshal(body)
+	if err != nil || d.APIVersion != APIVersion {
 		return nil, unreadable(body, err)
 	}
 	if err := d.check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
 	return &d, nil
+}
+
+// unmarshal tries a strict decoder first, which is faster: web servers wait for this after a failover. What is not as this
+// release writes it is left to the standard library, with its rules and its errors.
+func unmarshal(body []byte) (d Document, err error) {
+	var usual struct {
+		Document
+		Signature signature `json:"signature"`
+	}
+	if jsonv2.Unmarshal(body, &usual, jsonv2.RejectUnknownMembers(true)) == nil {
+		return usual.Document, nil
+	}
+	err = json.Unmarshal(body, &d)
+	return d, err
 }
 
 // unreadable says what is wrong with a document: of another format, its version says more than err.
@@ -122,7 +144,7 @@ func (d *Document) Supersedes(current *Document) error {
 
 // sameContent leaves out what every rendering changes.
 func (d *Document) sameContent(other *Document) bool {
-	return reflect.DeepEqual(d.Products, other.Products) && reflect.DeepEqual(d.Zones, other.Zones)
+	return maps.EqualFunc(d.Products, other.Products, Product.Equal) && slices.Equal(d.Zones, other.Zones)
 }
 
 var (
@@ -211,6 +233,9 @@ func isWord(s string) bool {
 		return false
 	}
 	return !strings.ContainsFunc(s, func(r rune) bool {
+		if r >= '0' && r <= '9' || r >= 'a' && r <= 'z' { // nearly all
+			return false
+		}
 		return unicode.IsSpace(r) || !unicode.IsPrint(r) || strings.ContainsRune("\"'`\\<>|&;$", r)
 	})
 }

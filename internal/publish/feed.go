@@ -3,7 +3,6 @@ package publish
 import (
 	"crypto/sha256"
 	"net/http"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,7 +69,7 @@ func (f *Feed) Set(head *Head) bool {
 		was = f.head.Document.Products
 	}
 	for name, p := range head.Document.Products {
-		if before, known := was[name]; !known || !reflect.DeepEqual(before, p) {
+		if before, known := was[name]; !known || !before.Equal(p) {
 			f.since[name] = head.Document.Version
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -48,16 +47,20 @@ func (s *Shelf) Store(ctx context.Context, head *Head) error {
 			names = append(names, name)
 		}
 	}
+	names = slices.DeleteFunc(names, func(name string) bool { return s.current(name, head) })
 	return s.each(ctx, names, func(ctx context.Context, name string) (stored, error) {
 		return s.put(ctx, name, s.has[name], head)
 	})
 }
 
-// put writes a product's document if the store's is another.
+// current says whether the store's document of a product tells what head does.
+func (s *Shelf) current(name string, head *Head) bool {
+	was := s.has[name].head
+	return was != nil && was.KeyID == s.key.ID() && maps.EqualFunc(was.Document.Products, head.Only([]string{name}).Document.Products, Product.Equal)
+}
+
+// put writes a product's document.
 func (s *Shelf) put(ctx context.Context, name string, was stored, head *Head) (stored, error) {
-	if was.head != nil && was.head.KeyID == s.key.ID() && reflect.DeepEqual(was.head.Document.Products, head.Only([]string{name}).Document.Products) {
-		return was, nil
-	}
 	part, err := s.key.cut(head, head.Document.Version, []string{name})
 	if err != nil {
 		return was, err

@@ -3,7 +3,6 @@ package watcher
 import (
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/journal"
@@ -50,7 +49,7 @@ func render(c topology.Chain) publish.Product {
 // input is what the journal wants published: the products that failoverd runs.
 // Those it only observes are not its to announce, unless it once did.
 func input(s *journal.State, head *publish.Head) publish.Input {
-	in := publish.Input{Products: map[string]publish.Product{}, LastVersion: s.Head.Version, Last: head, Zones: []string{}}
+	in := publish.Input{Products: make(map[string]publish.Product, len(s.Products)), LastVersion: s.Head.Version, Last: head, Zones: []string{}}
 	for _, name := range s.Names() {
 		chain := s.Products[name].Chain
 		if chain.Mode == topology.Auto || chain.Epoch > 1 {
@@ -97,5 +96,5 @@ func shows(head *publish.Head, c topology.Chain) bool {
 		return false
 	}
 	p, ok := head.Document.Products[c.Product]
-	return ok && reflect.DeepEqual(p, render(c))
+	return ok && p.Equal(render(c))
 }
