@@ -84,6 +84,12 @@ func (b *backend) Live(ctx context.Context, product string, look bool) (api.Live
 	return live, nil
 }
 
+// Well implements api.Backend.
+func (b *backend) Well(product string) bool {
+	status, _ := b.Controller(product)
+	return status.Verdict.Action == topology.None
+}
+
 // Views implements api.Backend.
 func (b *backend) Views(ctx context.Context, product string, look bool) (topology.View, error) {
 	if !b.Has(product) {
@@ -175,14 +181,14 @@ func (b *backend) Examine(ctx context.Context, chain topology.Chain) []api.Findi
 
 // findings puts the adapter's findings into the API's words.
 func findings(product string, found []mysql.Finding) []api.Finding {
-	out := []api.Finding{}
+	out := make([]api.Finding, 0, len(found))
+	levels := map[mysql.Level]string{mysql.OK: api.LevelOK, mysql.Warn: api.LevelWarn, mysql.Fail: api.LevelError}
 	for _, f := range found {
 		text := f.Found
 		if f.Level != mysql.OK && f.Why != "" {
 			text += ": " + f.Why
 		}
-		level := map[mysql.Level]string{mysql.OK: api.LevelOK, mysql.Warn: api.LevelWarn, mysql.Fail: api.LevelError}[f.Level]
-		out = append(out, api.Finding{Product: product, Server: f.Server, Level: level, Check: f.Requirement, Text: text, Found: f.Found, Fix: f.Mend})
+		out = append(out, api.Finding{Product: product, Server: f.Server, Level: levels[f.Level], Check: f.Requirement, Text: text, Found: f.Found, Fix: f.Mend})
 	}
 	return out
 }

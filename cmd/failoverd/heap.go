@@ -26,8 +26,8 @@ func tendHeap(ctx context.Context) {
 }
 
 // memoryLimit is where Go begins to collect garbage more often. It must stay well above what is in use, or Go would do
-// little else.
+// little else. Up to 512 MB there is room for what Go does not count: the program and the mapped file of the journal.
 func memoryLimit(inUse uint64) int64 {
-	const enough, step = 450 << 20, 64 << 20
+	const enough, step = 416 << 20, 8 << 20
 	return int64(max(enough, (inUse*4/3+step-1)/step*step))
 }

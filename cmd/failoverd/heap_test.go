@@ -7,7 +7,7 @@ import (
 )
 
 func TestMemoryIsLimitedWellAboveWhatIsInUse(t *testing.T) {
-	for inUse, limit := range map[uint64]int64{0: 450, 100: 450, 300: 450, 400: 576, 800: 1088} {
+	for inUse, limit := range map[uint64]int64{0: 416, 100: 416, 300: 416, 340: 456, 800: 1072} {
 		assert.Equal(t, limit<<20, memoryLimit(inUse<<20), "%d MB in use", inUse)
 	}
 }

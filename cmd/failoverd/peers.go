@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/config"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/views"
 )
 
 // peers asks the other watchers over their API, and only accepts the answer of a watcher.
@@ -26,12 +28,13 @@ type peers struct {
 	node   *cluster.Node
 	own    func(product, server string) *topology.Facts // what this watcher knows itself
 
-	mu      sync.Mutex
-	answers map[string]api.Answer // the latest with all views, by watcher
+	mu        sync.Mutex
+	answers   map[string]views.Answer // the latest with all views, by watcher
+	moreMarks sync.Map                // by watcher: whether its latest answer said that it reads them
 }
 
 func newPeers(cfg config.Config, clientTLS *tls.Config) *peers {
-	return &peers{cfg: cfg, answers: map[string]api.Answer{}, client: &http.Client{Transport: &http.Transport{
+	return &peers{cfg: cfg, answers: map[string]views.Answer{}, client: &http.Client{Transport: &http.Transport{
 		TLSClientConfig:     pki.RequireRole(clientTLS, pki.RoleWatcher),
 		DialContext:         (&net.Dialer{Timeout: 500 * time.Millisecond}).DialContext,
 		MaxIdleConnsPerHost: 8,
@@ -48,6 +51,14 @@ func (p *peers) Others() []string {
 		}
 	}
 	return out
+}
+
+// readMoreMarks is watcher.Config.MarksTogether.
+func (p *peers) readMoreMarks(others []string) bool {
+	return !slices.ContainsFunc(others, func(id string) bool {
+		reads, _ := p.moreMarks.Load(id)
+		return reads != true
+	})
 }
 
 // apiOf is the base URL of a watcher's API. One that is not in this watcher's
@@ -80,14 +91,14 @@ const maxViews = 64 << 20
 
 // Views implements watcher.Peers.
 func (p *peers) Views(ctx context.Context, id string, products []string, look bool) ([]topology.View, error) {
-	views, err := p.ask(ctx, id, products, look)
-	if err != nil || len(products) < 2 || len(views) > 1 {
-		return views, err
+	seen, err := p.ask(ctx, id, products, look)
+	if err != nil || len(products) < 2 || len(seen) > 1 {
+		return seen, err
 	}
 	// A watcher of the first release takes one product a request.
 	answered := ""
-	if len(views) == 1 {
-		answered = views[0].Product
+	if len(seen) == 1 {
+		answered = seen[0].Product
 	}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -102,11 +113,11 @@ func (p *peers) Views(ctx context.Context, id string, products []string, look bo
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			views = append(views, more...)
+			seen = append(seen, more...)
 		})
 	}
 	wg.Wait()
-	return views, nil
+	return seen, nil
 }
 
 func (p *peers) ask(ctx context.Context, id string, products []string, look bool) ([]topology.View, error) {
@@ -132,7 +143,8 @@ func (p *peers) ask(ctx context.Context, id string, products []string, look bool
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("watcher %s answered %s", id, response.Status)
 	}
-	views, next, err := last.Read(response.Header, body.Bytes(), p.own)
+	p.moreMarks.Store(id, api.ReadsMoreMarks(response.Header))
+	seen, next, err := last.Read(api.ViewsReply(response.Header, body.Bytes()), p.own)
 	if len(products) == 0 {
 		p.mu.Lock()
 		p.answers[id] = next // after an error everything is asked for again
@@ -141,5 +153,5 @@ func (p *peers) ask(ctx context.Context, id string, products []string, look bool
 	if err != nil {
 		return nil, fmt.Errorf("watcher %s: views: %w", id, err)
 	}
-	return views, nil
+	return seen, nil
 }

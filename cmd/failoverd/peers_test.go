@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api/apitest"
 	"github.com/failoverd/failoverd/internal/config"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/views"
 )
 
 // other is another watcher with some products, and what was asked of it.
@@ -62,7 +63,7 @@ func newOther(t *testing.T, change func(*http.Request), products ...string) *oth
 	}
 	server.Start()
 	t.Cleanup(server.Close)
-	o.peers = &peers{cfg: config.Config{ID: "w1", Watchers: []config.Watcher{{ID: "w2", API: server.URL}}}, client: server.Client(), answers: map[string]api.Answer{},
+	o.peers = &peers{cfg: config.Config{ID: "w1", Watchers: []config.Watcher{{ID: "w2", API: server.URL}}}, client: server.Client(), answers: map[string]views.Answer{},
 		own: func(string, string) *topology.Facts { return nil }}
 	return o
 }
@@ -94,10 +95,26 @@ func TestFactsAreToldOnce(t *testing.T) {
 	assert.Equal(t, factsOf(first), factsOf(second))
 	assert.Less(t, o.bytes-whole, whole/2)
 
-	o.answers["w2"] = api.Answer{ID: "of another process"}
+	o.answers["w2"] = views.Answer{ID: "of another process"}
 	third, err := o.Views(t.Context(), "w2", nil, false)
 	require.NoError(t, err)
 	assert.Equal(t, factsOf(first), factsOf(third))
+}
+
+func TestMarksShareAnEntryOnlyWhenAllSaidThatTheyReadIt(t *testing.T) {
+	o := newOther(t, asIs, "shop")
+	assert.False(t, o.readMoreMarks([]string{"w2"}), "it has not answered yet")
+	_, err := o.Views(t.Context(), "w2", nil, false)
+	require.NoError(t, err)
+	assert.True(t, o.readMoreMarks([]string{"w2"}))
+	assert.False(t, o.readMoreMarks([]string{"w2", "w3"}))
+
+	earlier := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("[]")) }))
+	defer earlier.Close()
+	o.cfg.Watchers[0].API = earlier.URL
+	_, err = o.Views(t.Context(), "w2", nil, false)
+	require.NoError(t, err)
+	assert.False(t, o.readMoreMarks([]string{"w2"}), "it was set back to an earlier release")
 }
 
 // factsOf are those of all servers, by product and name.

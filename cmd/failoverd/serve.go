@@ -186,7 +186,7 @@ func serve(ctx context.Context, cfg config.Config, p *parts, bootstrap bool) err
 	}
 	guards := &api.Guards{}
 	w := watcher.New(watcher.Config{
-		ID: cfg.ID, Logger: p.log, Trust: p.trust, Peers: peers,
+		ID: cfg.ID, Logger: p.log, Trust: p.trust, Peers: peers, MarksTogether: peers.readMoreMarks,
 		Dial: func(s topology.Server) watcher.Probe { return must(mysql.NewProbe(p.server(s, p.credentials.Probe))) },
 		Open: func(s topology.Server, admit func(context.Context) error) promote.Server {
 			control := p.server(s, p.credentials.Control)

@@ -35,6 +35,8 @@ type Backend interface {
 	// Live is what this watcher knows of a product now. With look, it examines the servers again first. A watcher that
 	// does not lead has only its own view. The error wraps ErrNotFound when there is no such product.
 	Live(ctx context.Context, product string, look bool) (Live, error)
+	// Well says that the latest verdict on a product asks for nothing, at less cost than Live.
+	Well(product string) bool
 	// Views is this watcher's own view of a product's chain, for the leader. The caller may change its sightings. The
 	// error wraps ErrNotFound when there is no such product.
 	Views(ctx context.Context, product string, look bool) (topology.View, error)

@@ -159,10 +159,16 @@ func writeError(w http.ResponseWriter, err error) {
 	writeJSON(w, e.Status(), e)
 }
 
+// encoded is an answer that is JSON already.
+type encoded []byte
+
 func writeJSON(w http.ResponseWriter, status int, body any) {
-	data, err := json.Marshal(body)
-	if err != nil {
-		panic(err) // plain data always encodes
+	data, is := body.(encoded)
+	if !is {
+		var err error
+		if data, err = json.Marshal(body); err != nil {
+			panic(err) // plain data always encodes
+		}
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")

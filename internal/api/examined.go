@@ -69,7 +69,8 @@ func (h *handler) problems(ctx context.Context, state *journal.State, wanted []t
 				left.Add(1)
 				return nil
 			}
-			found[i] = slices.DeleteFunc(h.backend.Examine(ctx, chain), func(f Finding) bool { return f.Level == LevelOK })
+			wrong := slices.DeleteFunc(h.backend.Examine(ctx, chain), func(f Finding) bool { return f.Level == LevelOK })
+			found[i] = slices.Clone(wrong) // few of a hundred
 			return nil
 		})
 	}

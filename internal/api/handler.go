@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/views"
 )
 
 // Options of a handler.
@@ -54,7 +55,7 @@ type API struct {
 type handler struct {
 	backend  Backend
 	desk     *dumpServices
-	told     told
+	told     views.Told
 	met      *Certificates
 	audience *audience
 	notifier Notifier

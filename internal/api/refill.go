@@ -135,7 +135,7 @@ func (r *refills) of(product string) *refill {
 func (r *refills) judged(product string, live Live, now time.Time) refill {
 	var due topology.Refill
 	uuid, addr, copyable := "", "", true
-	if live.Verdict.Action != topology.None { // of many products, most are healthy
+	if live.Verdict.Action != topology.None {
 		p := live.Case.Digest()
 		due, _ = p.Refill()
 		donor, _ := p.Donor("")
@@ -232,7 +232,7 @@ func (h *handler) refillAll(ctx context.Context) {
 		}
 		state := h.backend.State()
 		for _, name := range state.Names() {
-			if err := h.refill(ctx, name, state.Products[name].Open); ctx.Err() == nil && h.desk.refills.isNew(name, err) {
+			if err := h.refill(ctx, name, state.Products[name]); ctx.Err() == nil && h.desk.refills.isNew(name, err) {
 				h.logger.Warn("the order to fill a server from a copy does not get on", "product", name, "error", err)
 			}
 		}
@@ -240,10 +240,12 @@ func (h *handler) refillAll(ctx context.Context) {
 }
 
 // refill takes the next step for a product. Its plans are failoverd's own.
-func (h *handler) refill(ctx context.Context, name string, open *promote.Progress) error {
-	live, err := h.backend.Live(ctx, name, false)
-	if err != nil {
-		return nil // the product is gone
+func (h *handler) refill(ctx context.Context, name string, p *journal.Product) (err error) {
+	open, live := p.Open, Live{Case: topology.Case{Chain: p.Chain}, Verdict: topology.Verdict{Action: topology.None}}
+	if open != nil || !h.backend.Well(name) { // of many products, most are
+		if live, err = h.backend.Live(ctx, name, false); err != nil {
+			return nil // the product is gone
+		}
 	}
 	now := h.now()
 	one := h.desk.refills.judged(name, live, now)

@@ -14,6 +14,7 @@ import (
 var arrows = map[string][]string{
 	"topology": {},
 	"promote":  {"topology"},
+	"views":    {"topology"},
 	"journal":  {"topology", "promote"},
 	"object":   {},
 	"publish":  {"object"},
@@ -57,11 +58,11 @@ var arrows = map[string][]string{
 	"config":    {"textfile"},
 	"inventory": {"topology", "textfile"},
 	"watcher":   {"topology", "promote", "journal", "publish", "stall"},
-	"api":       {"topology", "promote", "journal", "publish", "inventory", "pki", "backup/wire", "follow/wire"},
+	"api":       {"topology", "promote", "journal", "publish", "inventory", "pki", "views", "backup/wire", "follow/wire"},
 	"rewind":    {"topology", "object", "errant", "api"},
 	"login":     {"journal", "pki", "api"},
 	"panel":     {"topology", "promote", "journal", "publish", "api", "login", "backup/wire", "console"},
-	"sim":       {"topology", "promote", "journal", "publish", "watcher"},
+	"sim":       {"topology", "promote", "journal", "publish", "watcher", "views"},
 	// What the commands and the demo print with.
 	"console": {"topology", "promote"},
 	// What tests of several packages share.
@@ -155,7 +156,7 @@ func TestEachTechnologyHasItsHome(t *testing.T) {
 }
 
 // pure packages decide: they are given time and chance, and touch nothing outside.
-var pure = []string{"internal/topology", "internal/promote", "internal/journal", "internal/inventory", "internal/incident"}
+var pure = []string{"internal/topology", "internal/promote", "internal/journal", "internal/inventory", "internal/incident", "internal/views"}
 
 func TestPurePackagesTouchNothing(t *testing.T) {
 	impure := []string{"os", "os/exec", "net/http", "math/rand", "math/rand/v2", "crypto/rand", "database/sql", "path/filepath", "io/ioutil", "syscall"}

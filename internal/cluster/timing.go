@@ -30,9 +30,10 @@ type Timing struct {
 	Hopeless  time.Duration
 	DiskProbe time.Duration // how often disk and main loop are asked whether they still answer (2 s)
 
+	// The log is kept short, for its file is mapped into memory and each config of 1,000 products in it has 1.5 MB.
 	SnapshotEvery   time.Duration // how often it is looked whether a snapshot is due (1 min)
-	SnapshotAfter   uint64        // log entries since the last snapshot that make one due (2048)
-	TrailingEntries uint64        // log entries kept behind a snapshot, to feed a slow follower from (4096)
+	SnapshotAfter   uint64        // log entries since the last snapshot that make one due (256)
+	TrailingEntries uint64        // log entries kept behind a snapshot, to feed a slow follower from (256)
 }
 
 // DefaultTiming returns the defaults.
@@ -47,8 +48,8 @@ func (t Timing) withDefaults() Timing {
 	setDefault(&t.Hopeless, max(10*time.Second, t.Stuck))
 	setDefault(&t.DiskProbe, 2*time.Second)
 	setDefault(&t.SnapshotEvery, time.Minute)
-	setDefault(&t.SnapshotAfter, 2048)
-	setDefault(&t.TrailingEntries, 4096)
+	setDefault(&t.SnapshotAfter, 256)
+	setDefault(&t.TrailingEntries, 256)
 	return t
 }
 

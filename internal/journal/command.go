@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	jsonv2 "github.com/go-json-experiment/json"
+
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -86,6 +88,8 @@ type HighWater struct {
 	Product string           `json:"product"`
 	Epoch   uint64           `json:"epoch"`
 	Set     topology.GTIDSet `json:"set"`
+	// More are the marks of other chains. Watchers of earlier releases pass over them.
+	More []HighWater `json:"more,omitempty"`
 }
 
 // UUIDs notes the servers' UUIDs, by server name.
@@ -133,6 +137,15 @@ func (s *State) Apply(index uint64, data []byte) error {
 
 // Parse reads a command from the log at the given index.
 func Parse(index uint64, data []byte) (Command, error) {
+	// No other entry is applied while a config of a megabyte is read. This decoder is faster, and takes nothing else.
+	var config struct {
+		At      time.Time `json:"at"`
+		Actor   string    `json:"actor"`
+		Publish *Head     `json:"publish"`
+	}
+	if jsonv2.Unmarshal(data, &config, jsonv2.RejectUnknownMembers(true)) == nil {
+		return Command{At: config.At, Actor: config.Actor, Publish: config.Publish}, nil
+	}
 	var c Command
 	if err := json.Unmarshal(data, &c); err != nil {
 		return c, fmt.Errorf("journal entry %d is not a command: %w", index, err)
@@ -155,7 +168,7 @@ func (c Command) About() string {
 		return c.Abort.Product
 	case c.Supersede != nil:
 		return c.Supersede.Product
-	case c.HighWater != nil:
+	case c.HighWater != nil && len(c.HighWater.More) == 0:
 		return c.HighWater.Product
 	case c.UUIDs != nil:
 		return c.UUIDs.Product
@@ -268,7 +281,18 @@ func (s *State) pause(index uint64, c Command) error {
 	return nil
 }
 
+// highWater raises each mark that is not out of date. It fails when that is none.
 func (s *State) highWater(h HighWater) error {
+	err := s.raise(h)
+	for _, more := range h.More {
+		if s.raise(more) == nil {
+			err = nil
+		}
+	}
+	return err
+}
+
+func (s *State) raise(h HighWater) error {
 	p, err := s.product(h.Product)
 	if err != nil {
 		return err

@@ -72,6 +72,16 @@ func TestHighWaterOnlyGrows(t *testing.T) {
 	l.stale(raise(2, "1-20"))
 }
 
+func TestMarksThatShareAnEntryCountEachByItself(t *testing.T) {
+	l := newLog(t)
+	mark := func(product string, epoch uint64, set string, more ...HighWater) HighWater {
+		return HighWater{Product: product, Epoch: epoch, Set: topology.MustGTIDSet(uuidA + ":" + set), More: more}
+	}
+	l.do(Command{HighWater: new(mark("shop", 2, "1-30", mark("gone", 1, "1-40"), mark("shop", 1, "1-9"), mark("shop", 3, "1-50")))})
+	assert.Equal(t, uuidA+":1-9", l.chain().HighWater.String())
+	l.stale(Command{HighWater: new(mark("shop", 2, "1-30", mark("shop", 3, "1-50")))})
+}
+
 func TestPublishedVersionOnlyGrows(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Publish: &Head{Version: 3, Body: []byte("three")}})

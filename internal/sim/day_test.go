@@ -141,6 +141,10 @@ func (d *day) pass(length time.Duration) {
 func (p *dayProber) ping(d *day, w *dayWatcher) {
 	sent := p.next
 	p.next = d.now + probeEvery - probeEvery/10 + d.upTo(probeEvery/5)
+	if p.seen.LookDue(moment(d.now), watcher.LookEvery) && p.seen.SparePing() && !d.loses() && !w.starved(sent) {
+		p.looked(d)
+		return
+	}
 	if d.loses() || w.starved(sent) {
 		p.next += watcher.PingDeadline
 		p.seen.Pinged(topology.Silent, "ping: lost", moment(sent), moment(sent+watcher.PingDeadline))
@@ -157,6 +161,10 @@ func (p *dayProber) look(d *day) {
 		p.seen.LookFailed("look: lost", moment(d.now+watcher.LookDeadline))
 		return
 	}
+	p.looked(d)
+}
+
+func (p *dayProber) looked(d *day) {
 	facts := d.facts[p.server]
 	if facts.Link != nil {
 		link := *facts.Link

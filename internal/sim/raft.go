@@ -69,6 +69,9 @@ func (x *simWatcher) Propose(ctx context.Context, c journal.Command) error {
 }
 
 func reencoded(c journal.Command) journal.Command {
+	if c.HighWater != nil { // it shares its entry with a mark that is out of date
+		c.HighWater = &journal.HighWater{Product: Product, Epoch: c.HighWater.Epoch - 1, More: []journal.HighWater{*c.HighWater}}
+	}
 	var out journal.Command
 	if err := json.Unmarshal(c.Encode(), &out); err != nil {
 		panic(err) // our own encoding

@@ -49,7 +49,7 @@ func TestSeeds(t *testing.T) {
 	for range max(2, runtime.GOMAXPROCS(0)) {
 		wg.Go(func() {
 			for seed := next.Add(1) - 1; seed < last; seed = next.Add(1) - 1 {
-				r := Run(seed, Options{Mode: Mode(*mode), Policy: *policyOf, Break: *broken, Scenario: *faultList, Rewind: *rewinds, Encoded: seed%16 == 0, Trace: testing.Verbose() && *seedCount == 1})
+				r := Run(seed, Options{Mode: Mode(*mode), Policy: *policyOf, Break: *broken, Scenario: *faultList, Rewind: *rewinds, Encoded: seed%16 == 0, Many: seed%3 == 0, Trace: testing.Verbose() && *seedCount == 1})
 				mu.Lock()
 				total.add(r.Stats)
 				played++

@@ -72,6 +72,8 @@ func (g *simProber) answer(timer int) {
 	case g.timer != timer:
 	case x.paused && g.sentAt >= x.pausedAt: // it was never sent
 		g.run(timer, func() { g.schedule(0) })
+	case w.opts.Many && !x.paused && s.alive && len(g.wanted) == 0 && g.seen.LookDue(moment(g.sentAt), watcher.LookEvery) && g.seen.SparePing():
+		g.lookAlone(timer)
 	case w.isCut(x.node(), s.node()) || w.isCut(s.node(), x.node()) || s.gone:
 		w.after(g.sentAt+watcher.PingDeadline-w.now, func() { g.run(timer, func() { g.pinged(topology.Silent) }) })
 	case !s.alive:
@@ -83,6 +85,22 @@ func (g *simProber) answer(timer int) {
 	default:
 		g.replied(timer)
 	}
+}
+
+// lookAlone is a look in the place of a ping. When it gets no answer, the ping follows.
+func (g *simProber) lookAlone(timer int) {
+	if !g.sees() || g.s.gone || g.s.denied || g.s.offline {
+		g.schedule(watcher.QuickLook)
+		return
+	}
+	g.changed, g.lookAt, g.arriving = false, g.sentAt, g.s.facts()
+	g.lookReturns(timer)
+}
+
+// sees says that a look is answered at once.
+func (g *simProber) sees() bool {
+	w, node, s := g.watcher.w, g.watcher.node(), g.s
+	return s.up() && !s.disk.blind() && !w.isCut(node, s.node()) && !w.isCut(s.node(), node)
 }
 
 func (g *simProber) replied(timer int) {
@@ -168,7 +186,7 @@ func (g *simProber) lookArrives(timer int) {
 		return
 	}
 	w, node, s := g.watcher.w, g.watcher.node(), g.s
-	if s.up() && !s.disk.blind() && !w.isCut(node, s.node()) && !w.isCut(s.node(), node) {
+	if g.sees() {
 		g.arriving = s.facts()
 		w.afterNumber(w.latency(), g.returns, timer)
 		return
@@ -201,6 +219,9 @@ func (g *simProber) lookReturns(timer int) {
 	}
 	if g.timer != timer {
 		return
+	}
+	if g.watcher.w.opts.Encoded { // a server here gives the same facts again while nothing changed, and a real probe does not
+		g.arriving = new(*g.arriving)
 	}
 	g.seen.Looked(g.arriving, moment(g.lookAt))
 	g.arriving = nil

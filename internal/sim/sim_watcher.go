@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/views"
 	"github.com/failoverd/failoverd/internal/watcher"
 )
 
@@ -33,6 +34,8 @@ type simWatcher struct {
 	applied    int // how many entries of the log
 	heard      [3]heard
 	asking     [3]bool
+	told       *views.Told     // to the others, and
+	answers    [3]views.Answer // from them: see Options.Encoded
 
 	term       *term
 	termNo     int
@@ -85,6 +88,7 @@ func (x *simWatcher) start() {
 	x.life++
 	x.backlog, x.lacks = nil, topology.Backlogs{}
 	x.heard, x.asking = [3]heard{}, [3]bool{}
+	x.told, x.answers = &views.Told{}, [3]views.Answer{}
 	for _, g := range x.probers {
 		g.reset()
 		g.schedule(x.w.between(0, probeEvery))
@@ -245,13 +249,17 @@ func (x *simWatcher) exchange(t *term, life int) {
 // askOther asks one watcher for its view and has done called when it came, failed or took too long.
 func (x *simWatcher) askOther(other *simWatcher, look bool, done func()) {
 	w, life, over := x.w, x.life, false
-	asked := w.now
+	asked, has := w.now, x.answers[other.id]
+	var read func() topology.View
 	finish := func(v topology.View, ok bool) {
 		if over || x.life != life {
 			return
 		}
 		over = true
 		if ok {
+			if read != nil {
+				v = read()
+			}
 			if was := &x.heard[other.id]; was.ok {
 				x.old = append(x.old, was.view.Sightings)
 			}
@@ -268,6 +276,9 @@ func (x *simWatcher) askOther(other *simWatcher, look bool, done func()) {
 			return
 		}
 		v := other.view()
+		if w.opts.Encoded && !look {
+			read = other.tell(x, has, v)
+		}
 		w.after(w.latency(), func() { x.run(func() { finish(v, true) }) })
 	}
 	if w.isCut(x.node(), other.node()) {

@@ -45,6 +45,7 @@ type World struct {
 	oracle     oracle
 	stats      Stats
 	owners     int // counts the terms that had sessions
+	replies    int // counts those with views
 	points     int // of promotions, see Options.at
 	ambushes   []ambush
 	origins    int           // how many of uuids are in use, 0 while they are not counted
@@ -74,8 +75,10 @@ type Options struct {
 	Trace bool
 	// Break names a protection that is left out, to see that the world notices.
 	Break string
-	// Encoded sends each journal command through its wire format.
+	// Encoded sends each journal command, and the watchers' news, through their wire formats.
 	Encoded bool
+	// Many has looks take the place of pings, as at watchers of many chains.
+	Many bool
 	// Mode is Safety when it is empty.
 	Mode Mode
 	// Policy overrides the one that the seed would choose.

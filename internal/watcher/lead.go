@@ -20,13 +20,10 @@ func (w *Watcher) lead(term context.Context) {
 	defer world.close()
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() {
-		w.marks.run(term, func(ctx context.Context, c journal.Command) error {
-			_, err := w.Propose(ctx, c)
-			return err
-		})
+	exchange := sync.OnceFunc(func() {
+		wg.Go(func() { w.exchange.run(term) })
+		wg.Go(func() { w.marks.run(term) })
 	})
-	exchange := sync.OnceFunc(func() { wg.Go(func() { w.exchange.run(term) }) })
 	for _, beside := range w.cfg.Beside {
 		wg.Go(func() { beside(term) })
 	}
@@ -227,14 +224,14 @@ func (a *around) World(chain topology.Chain) promote.World { return chainWorld{a
 // fewer than a majority answer the questions that are asked all the time, nothing can be
 // judged and no look helps: hundreds of chains that wanted one would keep it so.
 func (a *around) Views(ctx context.Context, product string, look bool) []topology.View {
-	look = look && a.w.exchange.fresh(product)+1 > a.Watchers()/2
+	if !look || a.w.exchange.fresh(product)+1 <= a.Watchers()/2 {
+		return append([]topology.View{a.w.probers.view(ctx, product, false)}, a.w.exchange.views(product)...)
+	}
 	var own topology.View
 	var taken time.Time
 	var wg sync.WaitGroup
-	wg.Go(func() { own, taken = a.w.probers.view(ctx, product, look), time.Now() })
-	if look {
-		a.w.exchange.look(ctx, product)
-	}
+	wg.Go(func() { own, taken = a.w.probers.view(ctx, product, true), time.Now() })
+	a.w.exchange.look(ctx, product)
 	wg.Wait()
 	own.Age = topology.Duration(time.Since(taken)) // the others may have taken longer
 	return append([]topology.View{own}, a.w.exchange.views(product)...)

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/publish"
 )
 
 // unsure is a node that may or may not be confirmed as the leader.
@@ -54,4 +57,23 @@ func TestNobodyLooksAnewWhileNothingCanBeJudged(t *testing.T) {
 		assert.Len(t, views, 3)
 		assert.Len(t, peers.asked, 2)
 	})
+}
+
+// Each failover is followed by messages to people, and each of those by entries in the journal.
+func TestAnEntryWakesOnlyTheChainsThatItIsAbout(t *testing.T) {
+	for name, c := range map[string]struct {
+		journal.Command
+		woken int
+	}{
+		"a message was sent": {journal.Command{News: &journal.News{}}, 0},
+		"somebody logged in": {journal.Command{Visit: &journal.Visit{}}, 0},
+		"marks":              {journal.Command{HighWater: &journal.HighWater{More: make([]journal.HighWater, 1)}}, 0},
+		"a mode":             {journal.Command{Mode: &journal.SetMode{Product: "shop"}}, 1},
+		"the brake":          {journal.Command{Brake: &journal.Brake{}}, 2},
+	} {
+		w := New(Config{NewPublisher: func(func(context.Context, *publish.Head) error) Publisher { return nil }})
+		w.wakes["shop"], w.wakes["blog"] = make(chan struct{}, 1), make(chan struct{}, 1)
+		w.journalMoved(c.Command)
+		assert.Equal(t, c.woken, len(w.wakes["shop"])+len(w.wakes["blog"]), name)
+	}
 }

@@ -11,6 +11,7 @@ import (
 type Observation struct {
 	contact     topology.Contact
 	err         string
+	pinged      bool      // the latest round had a ping of its own
 	missedSince time.Time // when the first unanswered ping was sent, zero while it answers
 	facts       *topology.Facts
 	factsAt     time.Time
@@ -30,7 +31,7 @@ func (o *Observation) Contact() topology.Contact { return o.contact }
 // Pinged takes the result of a ping. It says whether the contact changed.
 func (o *Observation) Pinged(contact topology.Contact, err string, sent, now time.Time) (changed bool) {
 	was := o.contact
-	o.contact, o.err = contact, err
+	o.contact, o.err, o.pinged = contact, err, true
 	switch {
 	case !contact.Missed():
 		o.missedSince = time.Time{}
@@ -50,6 +51,15 @@ func (o *Observation) LookDue(now time.Time, every time.Duration) bool {
 		every = lookEveryStalled
 	}
 	return now.Sub(o.lookedAt) >= every
+}
+
+// SparePing says whether a look that is due may be sent without a ping before it, and notes that. Facts that come within
+// QuickLook show that the server still answers. When none come, that says nothing, and the ping is sent after all. So only
+// pings change the contact, and no two in a row are spared.
+func (o *Observation) SparePing() bool {
+	spare := o.pinged && o.contact == topology.Answered && o.lookless == 0
+	o.pinged = false
+	return spare
 }
 
 // Looked takes the facts of a look that began at the given time.

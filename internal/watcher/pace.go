@@ -22,6 +22,7 @@ type pace struct {
 	// told is called when it has become slow, and when it is not any more.
 	told func(slow bool)
 	slow bool
+	moments
 }
 
 // tempo is what all rounds go by: a clock that may run slower than time does. If only the rounds got longer, all turns would
@@ -123,6 +124,14 @@ func (p *pace) next(t turn, d time.Duration) time.Duration {
 	now, tempo := time.Now(), p.now()
 	wait := t.next(tempo.read(now), d) * time.Duration(tempo.percent) / 100
 	return now.Add(wait + together).Truncate(together).Sub(now)
+}
+
+// bound limits a ping or a look. Those of many servers share their deadlines, and outlive ctx by d at most.
+func (p *pace) bound(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	if p.many.Load() {
+		return p.after(d), func() {}
+	}
+	return context.WithTimeout(ctx, d)
 }
 
 // round is the number of the round for something that is done so often.

@@ -149,7 +149,7 @@ func (s *probers) servers() int {
 func (s *probers) of(product string) []*prober {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var out []*prober
+	out := make([]*prober, 0, len(s.chains[product]))
 	for _, prober := range s.chains[product] {
 		out = append(out, prober)
 	}

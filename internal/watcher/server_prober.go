@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -15,7 +16,8 @@ type Probe interface {
 	Ping(ctx context.Context) (topology.Contact, error)
 	// Lost tells when the server ended the connection of the pings while none was under way.
 	Lost() <-chan struct{}
-	// Look gathers the full facts. With an error there are none.
+	// Look gathers the full facts. With an error there are none. Each call returns other memory: that is how a new
+	// look is told from the one before.
 	Look(ctx context.Context) (*topology.Facts, error)
 	// Beat commits this watcher's row of the heartbeat table, on a connection of its
 	// own. answered says that the server said anything: it is false when ctx ended or
@@ -36,6 +38,8 @@ const (
 	LookEvery = time.Second
 	// LookDeadline bounds one full look.
 	LookDeadline = 900 * time.Millisecond
+	// QuickLook bounds a look that is sent in the place of a ping.
+	QuickLook = 50 * time.Millisecond
 	// Hopeless is how long a ping may run before fresh looks stop waiting for it.
 	Hopeless = 200 * time.Millisecond
 
@@ -57,8 +61,8 @@ type serverProber struct {
 	changed func()
 	wanted  chan chan struct{} // asks for a full look at once
 	writers sync.WaitGroup     // of heartbeats
-	// patience is that with a ping. It is nil before the first.
-	patience *limit
+	// quick says that the latest look took less than half of QuickLook.
+	quick bool
 
 	mu       sync.Mutex
 	seen     Observation
@@ -76,20 +80,21 @@ func newServerProber(watcher string, server topology.Server, probe Probe, every 
 func (s *serverProber) run(ctx context.Context) {
 	defer s.probe.Close()
 	defer s.endHeartbeats()
-	timer := time.NewTimer(s.after)
-	defer timer.Stop()
 	lost := s.probe.Lost()
-	for {
+	for wait := s.after; ; {
 		var asked []chan struct{}
 		select {
 		case <-ctx.Done():
 			return
-		case <-timer.C:
-			if wait := s.pace.gives(); wait > 0 {
-				timer.Reset(wait)
+		case <-s.pace.after(wait).Done():
+			if wait = s.pace.gives(); wait > 0 {
 				continue
 			}
 			lost = s.probe.Lost()
+			if s.lookAlone(ctx) {
+				wait = s.pace.next(s.pings.early(), s.every)
+				continue
+			}
 		case <-lost: // it may have died
 			lost = nil // until the next ping that is due: some servers end every connection
 		case done := <-s.wanted:
@@ -107,8 +112,23 @@ func (s *serverProber) run(ctx context.Context) {
 		for _, done := range asked {
 			close(done)
 		}
-		timer.Reset(s.pace.next(s.pings.early(), s.every))
+		wait = s.pace.next(s.pings.early(), s.every)
 	}
+}
+
+// lookAlone says whether a look took the place of the ping that is due. With many servers that saves a fifth of the pings.
+func (s *serverProber) lookAlone(ctx context.Context) bool {
+	if !s.quick || !s.pace.many.Load() {
+		return false
+	}
+	s.mu.Lock()
+	alone := s.seen.LookDue(time.Now(), s.looks.next(s.pace)) && s.seen.SparePing()
+	s.mu.Unlock()
+	if !alone || s.look(ctx, QuickLook) != nil {
+		return false
+	}
+	s.looks.done(s.pace)
+	return true
 }
 
 // once pings, and looks when that is due, asked for, or new.
@@ -117,12 +137,9 @@ func (s *serverProber) once(ctx context.Context, asked bool) {
 	s.mu.Lock()
 	s.pinging = sent
 	s.mu.Unlock()
-	if s.patience == nil {
-		s.patience = newLimit(ctx)
-	}
-	s.patience.begin(PingDeadline)
-	contact, err := s.probe.Ping(s.patience)
-	s.patience = s.patience.over()
+	ping, cancel := s.pace.bound(ctx, PingDeadline)
+	contact, err := s.probe.Ping(ping)
+	cancel()
 	if ctx.Err() != nil {
 		return
 	}
@@ -145,15 +162,19 @@ func (s *serverProber) once(ctx context.Context, asked bool) {
 	}
 	if due {
 		s.looks.done(s.pace)
-		s.look(ctx)
+		if err := s.look(ctx, LookDeadline); err != nil && ctx.Err() == nil {
+			s.mu.Lock()
+			s.seen.LookFailed(err.Error(), time.Now())
+			s.mu.Unlock()
+		}
 	}
 	if changed {
 		s.changed()
 	}
 }
 
-func (s *serverProber) look(ctx context.Context) {
-	look, cancel := context.WithTimeout(ctx, LookDeadline)
+func (s *serverProber) look(ctx context.Context, within time.Duration) error {
+	look, cancel := s.pace.bound(ctx, within)
 	defer cancel()
 	began := time.Now()
 	facts, err := s.probe.Look(look)
@@ -162,21 +183,18 @@ func (s *serverProber) look(ctx context.Context) {
 			facts.HeartbeatLag = topology.Duration(lag)
 		}
 	}
-	if ctx.Err() != nil {
-		return
+	s.quick = err == nil && time.Since(began) < QuickLook/2
+	if err = cmp.Or(ctx.Err(), err); err != nil {
+		return err
 	}
 	s.mu.Lock()
-	if err != nil {
-		s.seen.LookFailed(err.Error(), time.Now())
-		s.mu.Unlock()
-		return
-	}
 	before := s.seen.facts
 	s.seen.Looked(facts, began)
 	s.mu.Unlock()
 	if before != nil && turned(before, facts) {
 		s.changed()
 	}
+	return nil
 }
 
 // turned says that the leader should judge the chain now, and not at its next tick: the server was opened or closed, its

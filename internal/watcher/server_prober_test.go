@@ -48,6 +48,12 @@ func (f *fakeProbe) be(contact topology.Contact) {
 	f.contact = contact
 }
 
+func (f *fakeProbe) hang(hangs bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.hangs = hangs
+}
+
 func (f *fakeProbe) show(facts topology.Facts) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -294,4 +300,40 @@ func TestALookWakesTheLeaderWhenTheServerTurned(t *testing.T) {
 			last = now
 		}
 	})
+}
+
+func TestWithManyServersALookTakesThePlaceOfAPing(t *testing.T) {
+	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, changes func() int) {
+		inAMinute := func() []int {
+			pings, looks := probe.pingCount(), probe.looked()
+			time.Sleep(time.Minute)
+			return []int{probe.pingCount() - pings, probe.looked() - looks}
+		}
+		inAMinute()
+		assert.InDeltaSlice(t, []int{240, 48}, inAMinute(), 2, "with a few")
+		s.pace.many.Store(true)
+		assert.InDeltaSlice(t, []int{192, 48}, inAMinute(), 2)
+
+		before := changes()
+		probe.hang(true)
+		inAMinute()
+		assert.Equal(t, before, changes(), "looks that hang are no sign of death")
+		assert.Equal(t, topology.Answered, s.sighting().Contact)
+	})
+}
+
+func TestALookInThePlaceOfAPingHidesNoFrozenServer(t *testing.T) {
+	for frozen := 5 * time.Second; frozen < 10*time.Second; frozen += 50 * time.Millisecond {
+		watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
+			s.pace.many.Store(true)
+			time.Sleep(frozen)
+			synctest.Wait()
+			probe.hang(true)
+			probe.be(topology.Silent)
+			time.Sleep(2 * time.Second)
+			unnoticed := 2*time.Second - s.sighting().Unanswered.Std()
+			assert.GreaterOrEqual(t, unnoticed, time.Duration(0))
+			assert.LessOrEqual(t, unnoticed, s.every+s.every/atMostEarly+3*together+QuickLook)
+		})
+	}
 }

@@ -52,6 +52,8 @@ type Config struct {
 	Open func(s topology.Server, admit func(context.Context) error) promote.Server
 	// Peers asks the other watchers for their views.
 	Peers Peers
+	// MarksTogether says whether these watchers are known to read journal.HighWater.More. With nil none is.
+	MarksTogether func(others []string) bool
 	// NewPublisher makes the publisher; announce commits and serves a document.
 	NewPublisher func(announce func(context.Context, *publish.Head) error) Publisher
 	// Further are stores that get a copy of each published document.
@@ -120,6 +122,7 @@ func New(cfg Config) *Watcher {
 		w.shelves = append(w.shelves, &shelf{Shelf: s, soon: make(chan struct{}, 1)})
 	}
 	w.machine = newMachine(w.serveHead, w.journalMoved)
+	w.marks = marks{machine: w.machine, propose: w.Propose, together: func() bool { return cfg.MarksTogether != nil && cfg.MarksTogether(cfg.Peers.Others()) }}
 	w.stalls = stall.New()
 	w.probers = newProbers(cfg.ID, monitoredProbes(w.stalls, cfg.Dial), w.wake)
 	w.probers.pace.told = w.slowed
@@ -157,8 +160,8 @@ func (w *Watcher) Changed() <-chan struct{} {
 // journalMoved is called after every change of the journal. It tells the waiting callers, and wakes the controller of
 // the product, so that a plan is taken up at once.
 func (w *Watcher) journalMoved(c journal.Command) {
-	// These come all the time, change no server, and are the doing of a controller that goes on.
-	routine := c.HighWater != nil || c.Publish != nil
+	// These come all the time, and change nothing that a prober or a controller goes by.
+	routine := c.HighWater != nil || c.Publish != nil || c.News != nil || c.Visit != nil
 	about := c.About()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -174,8 +177,8 @@ func (w *Watcher) journalMoved(c journal.Command) {
 	if wake := w.wakes[about]; wake != nil && !routine {
 		notify(wake)
 	}
-	for _, wake := range w.wakes {
-		if about == "" && !routine {
+	if about == "" && !routine {
+		for _, wake := range w.wakes {
 			notify(wake)
 		}
 	}

@@ -200,6 +200,12 @@ func (b *Backend) Entries() uint64 { return 4711 }
 // Watchers implements api.Backend.
 func (b *Backend) Watchers() []api.Watcher { return b.Members }
 
+// Well implements api.Backend.
+func (b *Backend) Well(product string) bool {
+	live, err := b.Live(context.Background(), product, false)
+	return err == nil && live.Verdict.Action == topology.None
+}
+
 // Live implements api.Backend.
 func (b *Backend) Live(_ context.Context, product string, _ bool) (api.Live, error) {
 	p, ok := b.Product(product)

@@ -1,16 +1,12 @@
-package api
+package views
 
 import (
 	"fmt"
-	"maps"
 	"reflect"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
 )
-
-// PassedHeader says that an answer with all views holds only news since the one that the caller has, and how long ago that was.
-const PassedHeader = "Failoverd-Passed"
 
 // news is what is new about a server. Nothing is told of one that is well and was not looked at since: with a thousand
 // products that is most of them.
@@ -36,22 +32,24 @@ type advance struct {
 }
 
 // newsOf compares the views with what another watcher was told last. It is false when that has to be told everything again.
-func newsOf(views []topology.View, last, next toldOnce) ([]news, bool) {
-	if last.id == "" || len(next.facts) != len(last.facts) {
-		return nil, false
-	}
-	out := []news{}
+func newsOf(views []topology.View, last toldOnce) ([]news, bool) {
+	known := 0 // of what was told last. A server may be new: at the start some are in each answer
+	out := make([]news, 0, 2*len(views))
 	for _, v := range views {
 		if _, ok := last.facts[ofServer{v.Product, ""}]; !ok {
 			return nil, false
 		}
+		known++
 		for name, s := range v.Sightings {
 			was, ok := last.facts[ofServer{v.Product, name}]
-			if !ok || was != nil && s.Facts == nil {
+			if ok {
+				known++
+			}
+			if was != nil && s.Facts == nil {
 				return nil, false
 			}
 			isWell := s == well(name, s.Facts, s.FactsAge)
-			if isWell && s.Facts == was {
+			if ok && isWell && s.Facts == was {
 				continue
 			}
 			one := news{Product: v.Product, Server: name}
@@ -62,13 +60,13 @@ func newsOf(views []topology.View, last, next toldOnce) ([]news, bool) {
 				}
 			}
 			if !isWell {
-				s.Facts = nil
-				one.Sighting = &s
+				bare := s
+				bare.Facts, one.Sighting = nil, &bare
 			}
 			out = append(out, one)
 		}
 	}
-	return out, true
+	return out, last.id != "" && known == len(last.facts)
 }
 
 // well is how a server is seen that answers and shows nothing that needs anybody.
@@ -108,7 +106,7 @@ func (p *advance) since(was *topology.Facts) *topology.Facts {
 }
 
 // hear puts the news into the views of this answer, which came so long before.
-func (a Answer) hear(id string, all []news, passed time.Duration) ([]topology.View, Answer, error) {
+func (a Answer) hear(id string, all []news, passed time.Duration, own func(product, server string) *topology.Facts) ([]topology.View, Answer, error) {
 	next := Answer{ID: id, sightings: make(map[string]map[string]topology.Sighting, len(a.sightings))}
 	views := make([]topology.View, 0, len(a.sightings))
 	for product, last := range a.sightings {
@@ -127,10 +125,9 @@ func (a Answer) hear(id string, all []news, passed time.Duration) ([]topology.Vi
 		case n.Advance != nil:
 			facts = n.Advance.since(facts)
 		case n.Facts != nil:
-			if facts != nil && maps.Equal(facts.Settings, n.Facts.Settings) {
-				n.Facts.Settings = facts.Settings // with thousands of servers they are kept once
-			}
+			shareSettings(n.Facts, facts)
 			facts = n.Facts
+			shareSettings(facts, own(n.Product, n.Server))
 		}
 		s := well(n.Server, facts, n.FactsAge)
 		if n.Sighting != nil {

@@ -1,10 +1,9 @@
-package api
+package views
 
 import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,6 +43,7 @@ func TestNewsMakeTheSameViews(t *testing.T) {
 			change(&facts)
 			s.facts, s.at = &facts, time.Now()
 		}
+		var servers []server
 		changes := []func(*server){
 			func(s *server) {
 				s.sighting = topology.Sighting{Contact: topology.Refused, Unanswered: 5, Error: "refused"}
@@ -56,15 +56,15 @@ func TestNewsMakeTheSameViews(t *testing.T) {
 			func(s *server) { learn(s, func(f *topology.Facts) { f.Link.IO = topology.Connecting }) },
 			func(s *server) { *s = bear() },
 			func(s *server) { s.facts = nil },
+			func(*server) { servers = append(servers, bear()) },
 		}
-		var servers []server
 		for range 40 {
 			servers = append(servers, bear())
 		}
-		var here told
+		var here Told
 		var there Answer
 		short := 0
-		for range 600 {
+		for round := range 600 {
 			time.Sleep(250 * time.Millisecond)
 			for i := range servers {
 				s := &servers[i]
@@ -98,19 +98,13 @@ func TestNewsMakeTheSameViews(t *testing.T) {
 				}
 				return views
 			}
-			views := see()
-			last, next := here.next("w2", there.ID, views)
-			header := http.Header{AnswerHeader: {next.id}}
-			var told any = views
-			if all, ok := newsOf(views, last, next); ok {
-				short++
-				told = all
-				header.Set(PassedHeader, next.at.Sub(last.at).String())
-			}
-			body, err := json.Marshal(told)
+			reply, err := here.Reply(Question{By: "w2", After: there.ID, News: true}, see(), fmt.Sprint(round), time.Now())
 			require.NoError(t, err)
+			if reply.Passed != "" {
+				short++
+			}
 			var got []topology.View
-			got, there, err = there.Read(header, body, func(string, string) *topology.Facts { return nil })
+			got, there, err = there.Read(reply, func(string, string) *topology.Facts { return nil })
 			require.NoError(t, err)
 			wanted, read := texts(t, see()), texts(t, got)
 			require.Len(t, read, len(wanted))
@@ -136,11 +130,29 @@ func texts(t *testing.T, views []topology.View) map[string]string {
 }
 
 func TestNewsThatDoNotFitAreAnError(t *testing.T) {
-	header := http.Header{AnswerHeader: {"x"}, PassedHeader: {"250ms"}}
 	for _, body := range []string{`[{"product":"shop","server":"db1"}]`, `[{"product":"shop","server":"db1","advance":{}}]`, `{}`, `[`} {
-		views, next, err := Answer{ID: "w", sightings: map[string]map[string]topology.Sighting{"blog": {}}}.Read(header, []byte(body), nil)
+		views, next, err := Answer{ID: "w", sightings: map[string]map[string]topology.Sighting{"blog": {}}}.Read(Reply{"x", "250ms", []byte(body)}, nil)
 		assert.Error(t, err, body)
 		assert.Empty(t, views)
 		assert.Empty(t, next.ID, "the next answer is whole")
+	}
+}
+
+// At the start each answer has servers that were not asked before. Whole answers then would cost the most.
+func TestAServerThatIsNewIsNews(t *testing.T) {
+	var here Told
+	var there Answer
+	for i, servers := range [][]string{{"db1"}, {"db1", "db2"}, {"db2", "db3"}} {
+		view := topology.View{Product: "shop", Sightings: map[string]topology.Sighting{}}
+		for _, name := range servers {
+			view.Sightings[name] = well(name, nil, 0)
+		}
+		reply, err := here.Reply(Question{After: there.ID, News: true}, []topology.View{view}, fmt.Sprint(i), time.Time{})
+		require.NoError(t, err)
+		assert.Equal(t, i == 1, reply.Passed != "", "news of %s", servers)
+		var got []topology.View
+		got, there, err = there.Read(reply, nil)
+		require.NoError(t, err)
+		assert.Equal(t, []topology.View{view}, got)
 	}
 }

@@ -1,9 +1,11 @@
-package api
+package views
 
 import (
 	"encoding/json"
 	"reflect"
+	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -17,7 +19,7 @@ func TestSettingsAreToldWhenTheyChange(t *testing.T) {
 			"db1": {Server: "db1", Contact: topology.Answered, FactsAge: 1, Facts: &topology.Facts{Uptime: uptime, Settings: map[string]string{"binlog_format": format}}}}}}
 	}
 	for _, brief := range []bool{true, false} {
-		var here told
+		var here Told
 		var there Answer
 		own := topology.Facts{Settings: map[string]string{"binlog_format": "ROW"}}
 		for i, c := range []struct {
@@ -25,14 +27,12 @@ func TestSettingsAreToldWhenTheyChange(t *testing.T) {
 			told  bool
 		}{{look(1, "ROW"), true}, {look(2, "ROW"), !brief}, {look(3, "MIXED"), true}, {look(4, "MIXED"), !brief}} {
 			whole := c.views[0].Sightings["db1"].Facts
-			last, next := here.next("w2", there.ID, c.views)
-			last.shorten(brief, c.views)
-			body, err := json.Marshal(c.views)
+			reply, err := here.Reply(Question{By: "w2", After: there.ID, Brief: brief}, c.views, strconv.Itoa(i), time.Now())
 			require.NoError(t, err)
 			var views []topology.View
-			require.NoError(t, json.Unmarshal(body, &views))
+			require.NoError(t, json.Unmarshal(reply.Body, &views))
 			assert.Equal(t, c.told, views[0].Sightings["db1"].Facts.Settings != nil, "answer %d, brief %t", i, brief)
-			there = there.Complete(next.id, views, func(string, string) *topology.Facts { return &own })
+			there = there.complete(reply.ID, views, func(string, string) *topology.Facts { return &own })
 			facts := views[0].Sightings["db1"].Facts
 			assert.Equal(t, whole, facts, "answer %d, brief %t", i, brief)
 			assert.Equal(t, facts.Settings["binlog_format"] == "ROW", reflect.ValueOf(facts.Settings).Pointer() == reflect.ValueOf(own.Settings).Pointer(), "equal ones are kept once")

@@ -1,0 +1,37 @@
+package watcher
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// moments are timers that all share who wait for about the same time. Else thousands of servers would each set two
+// for every ping.
+type moments struct {
+	mu     sync.Mutex
+	first  time.Time
+	coming map[time.Duration]context.Context // by their time since the first
+}
+
+// after returns a context whose deadline is d from now, or up to together later.
+func (m *moments) after(d time.Duration) context.Context {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.coming == nil {
+		m.first, m.coming = time.Now(), map[time.Duration]context.Context{}
+	}
+	at := (time.Since(m.first) + d + together - 1).Truncate(together)
+	if shared := m.coming[at]; shared != nil {
+		return shared
+	}
+	shared, cancel := context.WithDeadline(context.Background(), m.first.Add(at))
+	m.coming[at] = shared
+	context.AfterFunc(shared, func() {
+		cancel()
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		delete(m.coming, at)
+	})
+	return shared
+}

@@ -1,0 +1,33 @@
+package watcher
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestMomentsAreSharedAndNeverEarly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m moments
+		var all sync.WaitGroup
+		timers := map[context.Context]bool{}
+		for range 1000 {
+			time.Sleep(together / 100)
+			due, ctx := time.Now().Add(PingDeadline), m.after(PingDeadline)
+			timers[ctx] = true
+			all.Go(func() {
+				<-ctx.Done()
+				assert.WithinRange(t, time.Now(), due, due.Add(together))
+				assert.ErrorIs(t, ctx.Err(), context.DeadlineExceeded, "which is how a probe tells silence")
+			})
+		}
+		all.Wait()
+		synctest.Wait()
+		assert.Len(t, timers, 11)
+		assert.Empty(t, m.coming)
+	})
+}
