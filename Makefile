@@ -88,8 +88,9 @@ bench-followers: build ## how soon FOLLOWERS=n web servers have the new master w
 
 bench-scale: CHAINS = 1,10,100
 bench-scale: SLOWER = 1
-bench-scale: build ## what CHAINS=n,m chains cost the watchers, on servers that hold no data, by clocks that run SLOWER=k times slower; leave the machine alone meanwhile
-	@$(GO) run ./testenv/benchscale -chains $(CHAINS) -slower $(SLOWER)
+bench-scale: BUSY = false
+bench-scale: build ## what CHAINS=n,m chains cost the watchers, on servers that hold no data, by clocks that run SLOWER=k times slower; BUSY=true keeps a core busy; leave the machine alone meanwhile
+	@$(GO) run ./testenv/benchscale -chains $(CHAINS) -slower $(SLOWER) -busy=$(BUSY)
 
 bench-snapshot: ## a snapshot beside mysqldump | zstd -1 and mydumper, on ROWS=n rows; leave the machine alone meanwhile
 	@$(GO) run ./testenv/benchsnapshot -rows $(ROWS)
