@@ -179,8 +179,10 @@ func (s *serverProber) look(ctx context.Context, within time.Duration) error {
 	began := time.Now()
 	facts, err := s.probe.Look(look)
 	if err == nil && s.wantsLag() {
-		if lag, err := s.probe.Lag(look); err == nil {
+		if lag, unknown := s.probe.Lag(look); unknown == nil {
 			facts.HeartbeatLag = topology.Duration(lag)
+		} else if within < LookDeadline { // if only the time was too short, the look after the ping has enough
+			err = look.Err()
 		}
 	}
 	s.quick = err == nil && time.Since(began) < QuickLook/2
