@@ -18,6 +18,8 @@ type GuardRequest struct {
 	// Ended says that it was carried out, and mysqld does not run any more.
 	Confirm bool `json:"confirm,omitempty"`
 	Ended   bool `json:"ended,omitempty"`
+	// Failed says why the order was not carried out: the guard cannot tell whether mysqld runs, or mysqld shuts down cleanly.
+	Failed string `json:"failed,omitempty"`
 }
 
 // GuardReply comes when there is something to do, or after a while.
