@@ -1,0 +1,145 @@
+package promote
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Release is the kind of plan that switches semi-sync off at servers before they leave the inventory.
+const Release Kind = "release"
+
+// ForRelease plans that replicas leave the inventory while their product stays. None of them is an acker. They go into
+// maintenance, so that no repair arms them again before the inventory changes. The plan is nil when none of them answers.
+func ForRelease(c topology.Case, leaving []string, actor string) *Plan {
+	p := c.Digest()
+	var steps []Step
+	for _, s := range c.Chain.Servers {
+		if !slices.Contains(leaving, s.Name) || !p.Up(s.Name) {
+			continue
+		}
+		steps = append(steps, releaseReplica(p, s.Name, false)...)
+		if s.Standing != topology.Quarantined {
+			why := "is being removed from the inventory by " + actor
+			steps = append(steps, Step{Goal: Standing, Server: s.Name, Standing: topology.Maintenance, Why: why})
+		}
+	}
+	if len(steps) > 0 {
+		steps = append(steps, Step{Goal: Published, Lenient: true})
+	}
+	return releasePlan(c.Chain, steps, strings.Join(leaving, ", "), actor)
+}
+
+// ForProductRelease plans that a product in mode observe leaves the inventory with the named servers. The master stops
+// waiting for acknowledgements first. If that is not possible its ackers stay armed, or its commits would wait for ever.
+// The plan is nil when nothing can be done.
+func ForProductRelease(c topology.Case, leaving []string, actor string) *Plan {
+	p, chain, master := c.Digest(), c.Chain, c.Chain.Master()
+	var steps []Step
+	masterWaits := !slices.Contains(leaving, master) || !p.Up(master)
+	if !masterWaits {
+		if chain.AcksAtMaster() > 0 { // should the product stay after all, the journal knows that the master acknowledged alone
+			steps = append(steps, Step{Goal: Ackers, Others: union(chain.Ackers, master), Need: chain.AcksNeeded()})
+		}
+		steps = append(steps, Step{Goal: Acks, Server: master})
+	}
+	for _, name := range leaving {
+		if name != master && p.Up(name) {
+			steps = append(steps, releaseReplica(p, name, masterWaits && chain.IsAcker(name))...)
+		}
+	}
+	return releasePlan(chain, steps, "product "+chain.Product, actor)
+}
+
+// releaseReplica switches both sides of semi-sync off at a replica. needed says that the master depends on it.
+func releaseReplica(p *topology.Assessment, name string, needed bool) []Step {
+	facts, _ := p.Facts(name)
+	if needed || secondWriter(p, name) {
+		return nil
+	}
+	for _, source := range p.Chain.Servers {
+		if facts != nil && facts.Link != nil && facts.Link.SourceAddr == source.Addr() && secondWriter(p, source.Name) {
+			return nil
+		}
+	}
+	steps := []Step{{Goal: Disarmed, Server: name, Lenient: true}}
+	if facts != nil && facts.Source.Enabled {
+		steps = append(steps, Step{Goal: Fenced, Server: name, Lenient: true})
+	}
+	return steps
+}
+
+// secondWriter says that a server is writable with semi-sync although it is not the master. It is a former master, whose
+// commits must not get an OK, or one that a person promoted, which must not be fenced. Only a person can tell.
+func secondWriter(p *topology.Assessment, name string) bool {
+	facts, _ := p.Facts(name)
+	return name != p.Chain.Master() && p.Up(name) && facts != nil && facts.Open() && facts.Source.Enabled
+}
+
+func releasePlan(chain topology.Chain, steps []Step, what, actor string) *Plan {
+	if len(steps) == 0 {
+		return nil
+	}
+	return &Plan{Product: chain.Product, Kind: Release, Epoch: chain.Epoch, Rule: "operator", Actor: actor,
+		Why: "removal of " + what + " from the inventory", Steps: steps, Commit: len(steps)}
+}
+
+// LeftAfterRelease says what a person has to do at the leaving servers that a release does not reach, the master first.
+// done are the notes of the plan's finished steps. plan may be nil.
+func LeftAfterRelease(c topology.Case, leaving []string, plan *Plan, done []Note) []string {
+	p := c.Digest()
+	var left []string
+	for _, name := range leaving {
+		why := unreleased(p, name, plan, done)
+		if why == "" {
+			continue
+		}
+		s, _ := c.Chain.Server(name)
+		text := fmt.Sprintf("%s of %s (%s) %s. ", name, c.Chain.Product, s.Addr(), why)
+		switch {
+		case s.Seat == topology.Master:
+			left = slices.Insert(left, 0, text+"Unless mysqld restarts, run there, before you change its replicas: "+sourceOff)
+		case secondWriter(p, name):
+			left = slices.Insert(left, 0, text+"If it is a former master, kill mysqld (SIGKILL). If it is to take writes, run there: "+sourceOff)
+		case s.Standing == topology.Out && c.Chain.Last != nil && c.Chain.Last.From == name:
+			left = append(left, text+"It is a former master and may still be writable: kill mysqld there (SIGKILL)")
+		default:
+			left = append(left, text+"Unless mysqld restarts, run there: "+replicaOff)
+		}
+	}
+	return left
+}
+
+// The statements with which a person switches semi-sync off.
+const (
+	sourceOff  = "SET GLOBAL rpl_semi_sync_source_enabled = OFF"
+	replicaOff = "SET GLOBAL rpl_semi_sync_replica_enabled = OFF; STOP REPLICA IO_THREAD; START REPLICA IO_THREAD"
+)
+
+// unreleased says why semi-sync may still be on at a server, empty when the plan switched it off.
+func unreleased(p *topology.Assessment, name string, plan *Plan, done []Note) string {
+	switch {
+	case !p.Up(name):
+		return "does not answer, so semi-sync may still be on"
+	case secondWriter(p, name):
+		return "is writable and waits for acknowledgements"
+	}
+	why := "keeps semi-sync on, because its source may wait for it"
+	if plan == nil {
+		return why
+	}
+	for i, step := range plan.Steps {
+		switch {
+		case step.Server != name || step.Goal == Standing:
+		case i >= len(done):
+			return "may still have semi-sync on, because the plan was given up"
+		case done[i].Failed:
+			return "may still have semi-sync on (" + done[i].Text + ")"
+		default:
+			why = ""
+		}
+	}
+	return why
+}
