@@ -33,7 +33,7 @@ REAL := $(GO) list -test -f '{{with .ForTest}}{{.}} {{join $$.Deps " "}}{{end}}'
 # documents, sets of GTIDs in a word, and the formats that keep secrets out of whatever prints them.
 FOR_TESTS := ^internal/(sim|mutants|released|[a-z/]*test)/|^internal/object/memory|: (DefaultTiming|Requirements|MustGTIDSet|GTIDSpan|Options\.(Go)?String)$$
 
-.PHONY: help build demo test test-short test-versions check sim sim-day faults upgrade mutants bench figures bench-followers bench-scale bench-snapshot bench-proxy screenshots lint cover release check-package clean
+.PHONY: help build demo test test-short test-versions check sim sim-day faults soak test-requirements upgrade mutants bench figures bench-followers bench-scale bench-snapshot bench-proxy screenshots lint cover release check-package clean
 
 help: ## print this
 	@awk -F ':.*## ' '/^[a-z -]+:.*## / {printf "  make %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -73,6 +73,13 @@ sim-day: ## a quiet day of 1,000 chains: no failover may happen
 faults: RUNS = 71
 faults: build ## RUNS=n faults under load on real servers; ONLY=expression and SEED=n choose, DIR=d keeps and resumes
 	@$(GO) run ./testenv/campaign/faults -runs $(RUNS) -seed $(SEED) -only '$(ONLY)' $(if $(DIR),-dir $(DIR))
+
+soak: FOR = 10m
+soak: build ## random faults and operator's work on real servers, FOR=10m; SEED=1,2 run side by side; FIRST=round, ONLY=expression, PLAY='steps', DIR=d
+	@$(GO) run ./testenv/soak/run -seeds $(SEED) -for $(FOR) -first $(FIRST) -only '$(value ONLY)' -play '$(PLAY)' -dir '$(DIR)'
+
+test-requirements: ## break each requirement at the candidate of a real chain and kill the master; ONLY=expression chooses
+	$(GO) test ./testenv/soak -run '^TestABrokenRequirementLosesNothing$$' -count=1 -timeout 2h -v -requirements '$(or $(value ONLY),.)'
 
 upgrade: ## the first released installation becomes this one, under load, with a change of master in each mixture
 	$(GO) test ./cmd/failoverd -run '^TestAReleasedInstallationIsUpgradedUnderLoad$$' -count=1 -timeout 15m -v -upgrade

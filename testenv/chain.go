@@ -19,6 +19,8 @@ const (
 	Candidate = "candidate"
 	Slave     = "slave"
 	Dump      = "dump"
+	// Spare is no seat: the server runs beside the chain, and no inventory names it.
+	Spare = "spare"
 )
 
 // ServerSpec describes one server of a chain to make.

@@ -148,15 +148,20 @@ func (p *process) terminate(ctx context.Context) error {
 
 func (p *process) running() bool { return p.processID() != 0 }
 
-func (p *process) died() bool {
+// gone is false also while it is about to start again, as it asked for.
+func (p *process) gone() bool {
 	select {
-	case <-p.done: // else it may be about to start again, as it asked for
+	case <-p.done:
+		return true
 	default:
 		return false
 	}
+}
+
+func (p *process) died() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.ending
+	return p.gone() && !p.ending
 }
 
 func (p *process) processID() int {

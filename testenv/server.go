@@ -164,6 +164,11 @@ func (s *Server) Upgrade(ctx context.Context, to Install) error {
 	return s.Start(ctx)
 }
 
+// Configure writes my.cnf as it was made, with these lines at its end. They count from the next start.
+func (s *Server) Configure(lines ...string) error {
+	return os.WriteFile(filepath.Join(s.Dir, "my.cnf"), []byte(s.config.text()+strings.Join(lines, "\n")+"\n"), 0o644)
+}
+
 // Freeze stops the server with SIGSTOP: its kernel still completes TCP connects, but nothing answers.
 func (s *Server) Freeze() error {
 	if err := s.signal(syscall.SIGSTOP); err != nil {
@@ -188,6 +193,9 @@ func (s *Server) Running() bool { p := s.process(); return p != nil && p.running
 
 // Died says that the server ended without Kill or Stop.
 func (s *Server) Died() bool { p := s.process(); return p != nil && p.died() }
+
+// Ended says that the server was ended by Kill or Stop, and not started since.
+func (s *Server) Ended() bool { p := s.process(); return p != nil && p.gone() && !p.died() }
 
 // PID is 0 when the server does not run.
 func (s *Server) PID() int {

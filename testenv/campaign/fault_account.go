@@ -43,7 +43,7 @@ func createUser(ctx context.Context, s *Scene) error {
 		return err
 	}
 	defer web.Close()
-	err = poll(ctx, 10*time.Second, web.PingContext)
+	err = testenv.Poll(ctx, 10*time.Second, web.PingContext)
 	s.notef("a new login succeeded after %s: %v", time.Since(began).Round(time.Millisecond), err)
 	return err
 }
@@ -59,7 +59,7 @@ func useUpConnections(ctx context.Context, s *Scene) error {
 		return err
 	}
 	s.afterwards(func(ctx context.Context) error {
-		return errors.Join(hog.Close(), poll(ctx, 20*time.Second, func(ctx context.Context) error {
+		return errors.Join(hog.Close(), testenv.Poll(ctx, 20*time.Second, func(ctx context.Context) error {
 			return master.Exec(ctx, fmt.Sprintf("SET GLOBAL max_connections=%d", 200))
 		}))
 	})
@@ -77,7 +77,7 @@ func lockProbe(ctx context.Context, s *Scene) error {
 	if err := s.alterProbe(ctx, "LOCK"); err != nil {
 		return err
 	}
-	if err := pause(ctx, 5*time.Second); err != nil {
+	if err := testenv.Pause(ctx, 5*time.Second); err != nil {
 		return err
 	}
 	p, err := s.Status(ctx)

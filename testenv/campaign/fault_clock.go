@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/failoverd/failoverd/testenv"
 )
 
 // clockSkew is how wrong a clock is.
@@ -40,7 +42,7 @@ func skewLeader(skew time.Duration) func(context.Context, *Scene) error {
 		if err := w.Start(); err != nil {
 			return err
 		}
-		if err := poll(ctx, 30*time.Second, func(ctx context.Context) error {
+		if err := testenv.Poll(ctx, 30*time.Second, func(ctx context.Context) error {
 			if leader := s.Leader(ctx); leader == w {
 				return nil
 			}
@@ -48,7 +50,7 @@ func skewLeader(skew time.Duration) func(context.Context, *Scene) error {
 		}); err != nil {
 			return err
 		}
-		if err := pause(ctx, 3*time.Second); err != nil {
+		if err := testenv.Pause(ctx, 3*time.Second); err != nil {
 			return err
 		}
 		s.kill(s.master())

@@ -22,7 +22,7 @@ func lifeFaults() []Fault {
 				if err := s.candidate().Freeze(); err != nil {
 					return err
 				}
-				if err := pause(ctx, 20*time.Second); err != nil {
+				if err := testenv.Pause(ctx, 20*time.Second); err != nil {
 					return err
 				}
 				return s.master().Freeze()
@@ -50,7 +50,7 @@ func stopCutOff(ctx context.Context, s *Scene) error {
 			return err
 		}
 	}
-	if err := pause(ctx, 2*time.Second); err != nil {
+	if err := testenv.Pause(ctx, 2*time.Second); err != nil {
 		return err
 	}
 	return master.Stop(ctx)
@@ -92,7 +92,7 @@ func withoutAutocommit(ctx context.Context, s *Scene) error {
 			}
 		}
 	}
-	if err := pause(ctx, 3*time.Second); err != nil {
+	if err := testenv.Pause(ctx, 3*time.Second); err != nil {
 		return err
 	}
 	s.kill(s.master())
@@ -112,7 +112,7 @@ func lockForBackup(ctx context.Context, s *Scene) error {
 		_ = backup.Close()
 		return nil
 	})
-	if err := pause(ctx, time.Second); err != nil {
+	if err := testenv.Pause(ctx, time.Second); err != nil {
 		return err
 	}
 	s.kill(s.master())
@@ -126,7 +126,7 @@ func (s *Scene) awaitCommits(ctx context.Context, patience time.Duration) error 
 	if err != nil {
 		return err
 	}
-	if err := poll(ctx, patience, func(ctx context.Context) error {
+	if err := testenv.Poll(ctx, patience, func(ctx context.Context) error {
 		now, err := s.master().Executed(ctx)
 		if err == nil && now == before {
 			err = errors.New("nothing was committed")

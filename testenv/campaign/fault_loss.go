@@ -44,12 +44,12 @@ func loseDisk(ctx context.Context, s *Scene) error {
 func failApplier(ctx context.Context, s *Scene) error {
 	candidate := s.candidate()
 	s.afterwards(func(ctx context.Context) error {
-		return poll(ctx, 30*time.Second, func(ctx context.Context) error { return s.renumber(ctx, candidate, "id - 100 WHERE id >= 100") })
+		return testenv.Poll(ctx, 30*time.Second, func(ctx context.Context) error { return s.renumber(ctx, candidate, "id - 100 WHERE id >= 100") })
 	})
 	if err := s.renumber(ctx, candidate, "id + 100"); err != nil {
 		return err
 	}
-	if err := poll(ctx, 10*time.Second, func(ctx context.Context) error {
+	if err := testenv.Poll(ctx, 10*time.Second, func(ctx context.Context) error {
 		var failed int
 		err := candidate.DB().QueryRowContext(ctx, "SELECT COUNT(*) FROM performance_schema.replication_applier_status_by_worker WHERE LAST_ERROR_NUMBER <> 0").Scan(&failed)
 		if err == nil && failed == 0 {
@@ -59,7 +59,7 @@ func failApplier(ctx context.Context, s *Scene) error {
 	}); err != nil {
 		return err
 	}
-	if err := pause(ctx, time.Duration(s.Rand.IntN(10))*time.Second); err != nil { // it is started again meanwhile
+	if err := testenv.Pause(ctx, time.Duration(s.Rand.IntN(10))*time.Second); err != nil { // it is started again meanwhile
 		return err
 	}
 	s.kill(s.master())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
 )
 
 // serverFaults are what can happen to the servers' processes.
@@ -35,7 +36,7 @@ func serverFaults() []Fault {
 		{Name: "kill-candidate-then-master", What: "the candidate is killed, and 15 s later the master", Promotions: one, Hold: 20 * time.Second,
 			Begin: func(ctx context.Context, s *Scene) error {
 				s.kill(s.candidate())
-				if err := pause(ctx, 15*time.Second); err != nil {
+				if err := testenv.Pause(ctx, 15*time.Second); err != nil {
 					return err
 				}
 				s.kill(s.master())
@@ -93,11 +94,11 @@ func flap(ctx context.Context, s *Scene) error {
 			master = s.master()
 		}
 		_ = master.Freeze() // it continues below, or when everything is repaired
-		if err := pause(ctx, 5*time.Second); err != nil {
+		if err := testenv.Pause(ctx, 5*time.Second); err != nil {
 			return err
 		}
 		_ = master.Thaw()
-		if err := pause(ctx, 5*time.Second); err != nil {
+		if err := testenv.Pause(ctx, 5*time.Second); err != nil {
 			return err
 		}
 	}
@@ -116,7 +117,7 @@ func stopApplier(ctx context.Context, s *Scene) error {
 	if err := candidate.Exec(ctx, "STOP REPLICA SQL_THREAD"); err != nil {
 		return err
 	}
-	if err := pause(ctx, 300*time.Millisecond); err != nil {
+	if err := testenv.Pause(ctx, 300*time.Millisecond); err != nil {
 		return err
 	}
 	s.kill(s.master())
@@ -140,11 +141,11 @@ func lag(ctx context.Context, s *Scene) error {
 			s.notef("the lock on the candidate ended with its connection: %v", err)
 		}
 	}()
-	if err := pause(ctx, 30*time.Second); err != nil {
+	if err := testenv.Pause(ctx, 30*time.Second); err != nil {
 		return err
 	}
 	s.kill(s.master())
-	return pause(ctx, 3*time.Second)
+	return testenv.Pause(ctx, 3*time.Second)
 }
 
 // killBoth kills master and candidate. The watchers must wait and name the servers that they wait for; then one of the

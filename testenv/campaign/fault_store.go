@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/released"
+	"github.com/failoverd/failoverd/testenv"
 )
 
 // storeFaults make S3 misbehave and kill the master: that must be replaced as ever, and the web servers must hear of
@@ -20,7 +21,7 @@ func storeFaults() []Fault {
 		return Fault{Name: name, What: what + "; the master is killed", Promotions: one, Awaits: true, Hold: hold,
 			Begin: func(ctx context.Context, s *Scene) error {
 				begin(s)
-				if err := pause(ctx, time.Second); err != nil {
+				if err := testenv.Pause(ctx, time.Second); err != nil {
 					return err
 				}
 				s.kill(s.master())
@@ -45,7 +46,7 @@ func (s *Scene) awaitFollowers(ctx context.Context) error {
 	if err := s.awaitPromotion(ctx, promoting); err != nil {
 		return nil // the run says so
 	}
-	err := poll(ctx, 10*time.Second, func(ctx context.Context) error {
+	err := testenv.Poll(ctx, 10*time.Second, func(ctx context.Context) error {
 		promotions, err := s.promotions(ctx)
 		if err != nil {
 			return err
@@ -164,7 +165,7 @@ func overwrite(s *Scene) {
 				return err
 			}
 		}
-		return poll(ctx, 30*time.Second, func(ctx context.Context) error {
+		return testenv.Poll(ctx, 30*time.Second, func(ctx context.Context) error {
 			status, err := s.Client.Status(ctx, false)
 			if err == nil && (status.Head.StoreError != "" || status.Head.StoredVersion < status.Head.Version) {
 				err = fmt.Errorf("the store has config %d instead of %d: %s", status.Head.StoredVersion, status.Head.Version, status.Head.StoreError)

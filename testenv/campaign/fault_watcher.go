@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -38,7 +39,7 @@ func killMajority(ctx context.Context, s *Scene) error {
 	for _, w := range down {
 		s.kill(w)
 	}
-	if err := pause(ctx, 2*time.Second); err != nil {
+	if err := testenv.Pause(ctx, 2*time.Second); err != nil {
 		return err
 	}
 	s.kill(s.master())
@@ -63,7 +64,7 @@ func upgrade(ctx context.Context, s *Scene) error {
 		if err := w.Start(); err != nil {
 			return err
 		}
-		if err := poll(ctx, 20*time.Second, func(ctx context.Context) error {
+		if err := testenv.Poll(ctx, 20*time.Second, func(ctx context.Context) error {
 			status, err := s.Client.Status(ctx, false)
 			if err != nil {
 				return err
@@ -75,7 +76,7 @@ func upgrade(ctx context.Context, s *Scene) error {
 		}); err != nil {
 			return err
 		}
-		if err := pause(ctx, 2*time.Second); err != nil {
+		if err := testenv.Pause(ctx, 2*time.Second); err != nil {
 			return err
 		}
 	}

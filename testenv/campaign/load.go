@@ -175,7 +175,7 @@ func (l *load) delete(ctx context.Context, g *generation, client, id string) {
 }
 
 func written(id, client string, g *generation, sent time.Time, err error) check.Write {
-	w := check.Write{ID: id, Client: client, Server: g.server, Epoch: g.Epoch, Version: g.Version, Sent: sent, Known: time.Now(), Outcome: outcomeOf(err)}
+	w := check.Write{ID: id, Client: client, Server: g.server, Epoch: g.Epoch, Version: g.Version, Sent: sent, Known: time.Now(), Outcome: OutcomeOf(err)}
 	if err != nil {
 		w.Error = err.Error()
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/publish"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/campaign/check"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
@@ -21,7 +22,7 @@ type storeReader struct {
 
 func (r *storeReader) run(ctx context.Context, s *stage.Stage) {
 	client := &http.Client{Timeout: 12 * time.Second} // S3 may be slow
-	for pause(ctx, 200*time.Millisecond) == nil {
+	for testenv.Pause(ctx, 200*time.Millisecond) == nil {
 		d, err := readStore(ctx, client, s)
 		if err != nil {
 			continue // S3 is broken on purpose now and then

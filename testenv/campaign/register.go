@@ -104,7 +104,7 @@ func (l *load) registerUser(w *web, r *register, user int, chance *rand.Rand) fu
 			_, err := tx.ExecContext(ctx, "UPDATE "+r.table+" SET value = ?, touched = touched + 1 WHERE name = ?", next, key)
 			return err
 		})
-		o.Known, o.Outcome = time.Now(), outcomeOf(err)
+		o.Known, o.Outcome = time.Now(), OutcomeOf(err)
 		if errors.As(err, new(notCommitted)) {
 			o.Outcome = check.Failed
 		}

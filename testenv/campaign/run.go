@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -106,7 +107,7 @@ func (r *run) stages(ctx context.Context, s *stage.Stage, long bool) (err error)
 	if err := r.awaitWrites(ctx); err != nil {
 		return fmt.Errorf("before the fault: %w", err)
 	}
-	if err := pause(ctx, steady); err != nil {
+	if err := testenv.Pause(ctx, steady); err != nil {
 		return err
 	}
 	if r.scene.Guards != nil {
@@ -131,7 +132,7 @@ func (r *run) stages(ctx context.Context, s *stage.Stage, long bool) (err error)
 	if err := r.awaitWrites(ctx); err != nil {
 		r.breakf("%s, but: %v", r.record.Afterwards, err)
 	}
-	if err := pause(ctx, steady); err != nil {
+	if err := testenv.Pause(ctx, steady); err != nil {
 		return err
 	}
 	r.record.ReturnedMs = r.returned.Load()
@@ -147,7 +148,7 @@ func (r *run) breakIt(ctx context.Context) error {
 	var switching sync.WaitGroup
 	defer switching.Wait()
 	if r.Workload == Idle {
-		if err := pause(ctx, time.Second); err != nil {
+		if err := testenv.Pause(ctx, time.Second); err != nil {
 			return err
 		}
 	}
@@ -159,7 +160,7 @@ func (r *run) breakIt(ctx context.Context) error {
 			_, err := r.scene.Client.Switchover(asked, r.scene.Product, api.SwitchoverRequest{Reason: "fault campaign"})
 			r.scene.notef("the switchover: accepted %t, %v", err == nil, err)
 		})
-		if err := pause(ctx, time.Duration(r.scene.Rand.IntN(250))*time.Millisecond); err != nil {
+		if err := testenv.Pause(ctx, time.Duration(r.scene.Rand.IntN(250))*time.Millisecond); err != nil {
 			return err
 		}
 	}
@@ -180,7 +181,7 @@ func (r *run) breakIt(ctx context.Context) error {
 	if r.scene.Long && r.Fault.LongHold > 0 {
 		hold = r.Fault.LongHold
 	}
-	return pause(ctx, hold)
+	return testenv.Pause(ctx, hold)
 }
 
 // settle waits until the chain has come to rest.
@@ -188,7 +189,7 @@ func (r *run) settle(ctx context.Context) error {
 	began := time.Now()
 	var said string
 	var since time.Time
-	err := poll(ctx, r.Fault.Patience, func(ctx context.Context) error {
+	err := testenv.Poll(ctx, r.Fault.Patience, func(ctx context.Context) error {
 		p, err := r.scene.Status(ctx)
 		if err == nil {
 			var now string
@@ -217,7 +218,7 @@ func (r *run) settle(ctx context.Context) error {
 // awaitWrites returns when every web server had a write acknowledged that it sent from now on.
 func (r *run) awaitWrites(ctx context.Context) error {
 	now := time.Now()
-	return poll(ctx, r.Fault.Returning, func(context.Context) error {
+	return testenv.Poll(ctx, r.Fault.Returning, func(context.Context) error {
 		acked := r.load.ackedSince(now)
 		for _, w := range r.webs {
 			if acked[w.name] == 0 {

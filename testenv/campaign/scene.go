@@ -164,7 +164,7 @@ func (s *Scene) promotions(ctx context.Context) ([]journal.Entry, error) {
 
 // awaitPromotion returns when there was one, by failoverd or by the operator.
 func (s *Scene) awaitPromotion(ctx context.Context, patience time.Duration) error {
-	return poll(ctx, patience, func(ctx context.Context) error {
+	return testenv.Poll(ctx, patience, func(ctx context.Context) error {
 		all, err := s.promotions(ctx)
 		if err == nil && len(all) == 0 {
 			err = errors.New("no promotion yet")
@@ -175,7 +175,7 @@ func (s *Scene) awaitPromotion(ctx context.Context, patience time.Duration) erro
 
 // forbid waits and notes as broken when there was a promotion meanwhile. The watchers may be unable to say so.
 func (s *Scene) forbid(ctx context.Context, d time.Duration, during string) error {
-	if err := pause(ctx, d); err != nil {
+	if err := testenv.Pause(ctx, d); err != nil {
 		return err
 	}
 	for _, server := range s.Chain.Servers {
@@ -233,36 +233,4 @@ func (s *Scene) mend(ctx context.Context) error {
 		failed = errors.Join(failed, f(ctx))
 	}
 	return failed
-}
-
-// poll tries until it succeeds, ctx ends or the patience does; then the error is the latest try's.
-func poll(ctx context.Context, patience time.Duration, try func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	var last error
-	for {
-		attempt, done := context.WithTimeout(ctx, 5*time.Second)
-		err := try(attempt)
-		done()
-		if err == nil {
-			return nil
-		}
-		if ctx.Err() == nil || last == nil {
-			last = err
-		}
-		if pause(ctx, 100*time.Millisecond) != nil {
-			return fmt.Errorf("for %s: %w", patience, last)
-		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-timer.C:
-		return nil
-	}
 }

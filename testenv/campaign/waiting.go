@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
 )
 
 // waitingCommits is how many inserts wait for their acknowledgement when a fault strikes servers with guards. A change of a
@@ -26,7 +27,7 @@ func (r *run) leaveWaiting(ctx context.Context) error {
 	if err := master.Exec(ctx, "CREATE TABLE "+table+" (id INT PRIMARY KEY) SELECT 1 AS id"); err != nil {
 		return err
 	}
-	if err := pause(ctx, time.Second/2); err != nil { // for the replicas to have it
+	if err := testenv.Pause(ctx, time.Second/2); err != nil { // for the replicas to have it
 		return err
 	}
 	replicas := r.scene.replicas()
@@ -53,7 +54,7 @@ func (r *run) leaveWaiting(ctx context.Context) error {
 		_, _ = r.load.zombie.ExecContext(answered, "ALTER TABLE "+table+" ADD more INT") // nobody hears what came of it
 	})
 	waiting := 0
-	err := poll(ctx, 3*time.Second, func(ctx context.Context) error {
+	err := testenv.Poll(ctx, 3*time.Second, func(ctx context.Context) error {
 		err := master.DB().QueryRowContext(ctx, `SELECT COUNT(*) FROM performance_schema.threads
 			WHERE PROCESSLIST_STATE LIKE 'Waiting for semi-sync ACK%' OR PROCESSLIST_STATE = 'waiting for handler commit'`).Scan(&waiting)
 		if err == nil && waiting <= waitingCommits {
@@ -70,7 +71,7 @@ func (r *run) leaveWaiting(ctx context.Context) error {
 func (r *run) awaitReturn(ctx context.Context) {
 	old := r.scene.master()
 	began := time.Now()
-	_ = poll(ctx, r.Fault.Patience+2*time.Minute, func(ctx context.Context) error { // no return, no note
+	_ = testenv.Poll(ctx, r.Fault.Patience+2*time.Minute, func(ctx context.Context) error { // no return, no note
 		started := old.StartedAt()
 		if started.Before(began) || !old.Running() {
 			return fmt.Errorf("%s has not started", old.Name)

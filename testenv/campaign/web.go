@@ -51,7 +51,7 @@ func (w *web) run(ctx context.Context) {
 			g.db.Close()
 		}
 	}()
-	for pause(ctx, lookEvery) == nil {
+	for testenv.Pause(ctx, lookEvery) == nil {
 		target, err := w.follower.Read()
 		if err != nil {
 			continue // not rendered yet
@@ -123,9 +123,9 @@ func open(c *testenv.Chain, from, server string) (*sql.DB, error) {
 // statement, and errors of the commit itself.
 var uncertain = []uint16{1053, 1180, 1317, 1598, 3032, 3100, 3101}
 
-// outcomeOf says what the error of an autocommitted statement, or of a COMMIT, tells. Only a refusal by the server,
+// OutcomeOf says what the error of an autocommitted statement, or of a COMMIT, tells. Only a refusal by the server,
 // or a connection that never came about, is a certain no.
-func outcomeOf(err error) check.Outcome {
+func OutcomeOf(err error) check.Outcome {
 	var refused *mysql.MySQLError
 	var dial *net.OpError
 	switch {

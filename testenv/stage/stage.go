@@ -318,6 +318,9 @@ func (s *Stage) Inventory() string {
 	}
 	b.WriteString("    servers:\n")
 	for _, server := range s.Chain.Servers {
+		if server.Seat == testenv.Spare {
+			continue
+		}
 		fmt.Fprintf(&b, "      - {name: %s, host: %s, port: %d, zone: %s, seat: %s}\n", server.Name, server.Host, server.Port, server.Zone, server.Seat)
 	}
 	return b.String()

@@ -1,0 +1,77 @@
+package soak
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+// shape is what stays the same through all rounds of a seed.
+type shape struct {
+	guards bool
+	policy []string
+}
+
+// shapeOf gives odd seeds guards and rewinds, and every third seed two ackers. The hold-down is short, so that one
+// round's promotion does not hold back the next one's.
+func shapeOf(seed uint64) shape {
+	s := shape{guards: seed%2 == 1, policy: []string{"holdDown: 3s"}}
+	if seed%3 == 0 {
+		s.policy = append(s.policy, "ackers: [candidate, dump]")
+	}
+	return s
+}
+
+func (s shape) String() string {
+	return fmt.Sprintf("guards: %t, %s", s.guards, strings.Join(s.policy, ", "))
+}
+
+// deployment is a chain of four with its watchers, a spare server, clients, and somebody who keeps asking for the status.
+type deployment struct {
+	*stage.Stage
+	*observer
+	load *load
+	// spare is not in the inventory, and does not run between rounds.
+	spare *testenv.Server
+
+	cancel context.CancelFunc
+	busy   sync.WaitGroup
+}
+
+func deploy(ctx context.Context, binary string, sh shape) (*deployment, error) {
+	chain := testenv.Options{Network: testenv.Netns,
+		Servers: append(testenv.DefaultServers(), testenv.ServerSpec{Name: "db5", Zone: "d", Seat: testenv.Spare})}
+	if testenv.NetnsWorks() != nil {
+		chain.Network = testenv.Proxied
+	}
+	starting, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	defer cancel()
+	s, err := stage.New(starting, stage.Options{Binary: binary, Chain: chain, Webs: -1, Rewind: sh.guards, Policy: sh.policy})
+	if err != nil {
+		return nil, err
+	}
+	d := &deployment{Stage: s, observer: &observer{stage: s}, spare: s.Chain.At(testenv.Spare)}
+	d.spare.Kill()
+	if d.load, err = newLoad(starting, s); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	ctx, d.cancel = context.WithCancel(ctx)
+	d.busy.Go(func() { d.observe(ctx) })
+	d.busy.Go(func() { d.load.run(ctx) })
+	return d, nil
+}
+
+func (d *deployment) close() error {
+	if d == nil {
+		return nil
+	}
+	d.cancel()
+	d.busy.Wait()
+	return d.Close()
+}

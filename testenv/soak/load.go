@@ -1,0 +1,127 @@
+package soak
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/campaign"
+	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+const (
+	// web names the clients that write where the published config says, and the host of all clients.
+	web = "web"
+	// writeEvery is the pause of each of the three clients.
+	writeEvery = 150 * time.Millisecond
+	// hasty and patient are how long clients wait for an answer. A patient one hears a late acknowledgement.
+	hasty, patient = 3 * time.Second, time.Minute
+)
+
+// load is the clients, and what they were told. They only insert: an update of a missing row would stop an applier,
+// and so tell failoverd what it has to know by itself.
+type load struct {
+	chain    *testenv.Chain
+	follower *stage.Follower
+	pools    map[string]*sql.DB // by server
+	// pinned is the server of the client that follows no config: the master at the round's start.
+	pinned atomic.Pointer[testenv.Server]
+	held   atomic.Bool
+
+	mu     sync.Mutex
+	writes []check.Write // in the order in which they were sent
+}
+
+func newLoad(ctx context.Context, s *stage.Stage) (l *load, err error) {
+	l = &load{chain: s.Chain, pools: map[string]*sql.DB{}}
+	l.pinned.Store(s.Chain.At(master))
+	if err := asRoot(ctx, s.Chain.At(master), "CREATE TABLE shop.notes (id CHAR(36) PRIMARY KEY)"); err != nil {
+		return nil, err
+	}
+	if l.follower, err = s.StartFollower(ctx, web); err != nil {
+		return nil, err
+	}
+	for _, server := range s.Chain.Servers {
+		if l.pools[server.Name], err = s.Chain.Open(web, server.Name, testenv.Accounts.App, testenv.Database); err != nil {
+			return nil, err
+		}
+		l.pools[server.Name].SetMaxIdleConns(3)
+	}
+	return l, nil
+}
+
+func (l *load) run(ctx context.Context) {
+	var all sync.WaitGroup
+	client := func(name string, target func() *testenv.Server, patience time.Duration) {
+		all.Go(func() {
+			for testenv.Pause(ctx, writeEvery) == nil {
+				if s := target(); s != nil && !l.held.Load() {
+					l.insert(ctx, name, s.Name, patience)
+				}
+			}
+		})
+	}
+	client(web, l.published, hasty)
+	client(web, l.published, patient)
+	client("pinned", l.pinned.Load, patient)
+	all.Wait()
+	for _, pool := range l.pools {
+		pool.Close()
+	}
+}
+
+// published is the server that web servers are told to write to, nil while there is none.
+func (l *load) published() *testenv.Server {
+	target, err := l.follower.Read()
+	for _, s := range l.chain.Servers {
+		if err == nil && s.Host == target.Host && s.Port == target.Port {
+			return s
+		}
+	}
+	return nil
+}
+
+// hold keeps the clients from beginning new writes.
+func (l *load) hold() (release func()) {
+	l.held.Store(true)
+	return func() { l.held.Store(false) }
+}
+
+func (l *load) insert(ctx context.Context, client, server string, patience time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	l.mu.Lock()
+	n := len(l.writes)
+	w := check.Write{ID: fmt.Sprintf("%08d", n), Client: client, Server: server, Sent: time.Now(), Outcome: check.Unknown}
+	l.writes = append(l.writes, w)
+	l.mu.Unlock()
+	_, err := l.pools[server].ExecContext(ctx, fmt.Sprintf("INSERT INTO ledger (id, web, epoch) VALUES ('%s', '%s', 0)", w.ID, client))
+	w.Known, w.Outcome = time.Now(), campaign.OutcomeOf(err)
+	if err != nil {
+		w.Error = err.Error()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.writes[n] = w
+}
+
+// since are the writes that were sent after t. Those without an answer so far are unknown.
+func (l *load) since(t time.Time) []check.Write {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	first, _ := slices.BinarySearchFunc(l.writes, t, func(w check.Write, t time.Time) int { return w.Sent.Compare(t) })
+	return slices.Clone(l.writes[first:])
+}
+
+// flows says whether a web server's write of the last two seconds was acknowledged.
+func (l *load) flows() bool {
+	return slices.ContainsFunc(l.since(time.Now().Add(-2*time.Second)), served)
+}
+
+func served(w check.Write) bool { return w.Client == web && w.Outcome == check.Acked }

@@ -1,0 +1,92 @@
+package soak
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/testenv"
+)
+
+// operation is one thing that happens to a deployment.
+type operation struct {
+	name string
+	kind kind
+	// weight is its share among the operations of its kind.
+	weight int
+	// seats are where it is done. A seat that is named twice is drawn twice as often.
+	seats []string
+	// do leaves with round.afterwards what takes it back. Processes and the network are mended in any case.
+	do   func(r *round, ctx context.Context, s *testenv.Server) error
+	what string
+}
+
+type kind int
+
+const (
+	breaks   kind = iota // a requirement is broken
+	chore                // other work of an operator
+	move                 // an operator changes the seats
+	fault                // a part fails
+	disaster             // a fault that loses data by right if anything else is wrong: it has a round to itself
+)
+
+const master, candidate, slave, dump = testenv.Master, testenv.Candidate, testenv.Slave, testenv.Dump
+
+var (
+	nowhere      = []string{""}
+	atMaster     = []string{master}
+	leaves       = []string{slave, dump}
+	replicas     = []string{candidate, candidate, slave, dump}
+	anywhere     = []string{master, candidate, candidate, slave, dump}
+	mostlyMaster = []string{master, master, master, master, candidate, candidate, slave, dump}
+)
+
+var operations = append([]operation{
+	{"kill", fault, 6, mostlyMaster, (*round).kill, "kill -9 of mysqld"},
+	{"stop", fault, 2, mostlyMaster, (*round).stop, "a clean shutdown"},
+	{"crash", fault, 2, mostlyMaster, (*round).crash, "kill -9, and a start at once"},
+	{"freeze", fault, 2, mostlyMaster, (*round).freeze, "SIGSTOP"},
+	{"isolate", fault, 3, mostlyMaster, (*round).isolate, "cut off from all but clients and outside replicas"},
+	{"cut-link", fault, 1, replicas, (*round).cutLink, "cut off from the master alone"},
+	{"flood", fault, 1, []string{candidate}, (*round).flood, "isolated, while clients use up the master's connections"},
+	{"kill-leader", fault, 1, nowhere, (*round).killLeader, "kill -9 of the leading watcher"},
+	{"rewind-savepoint", fault, 1, atMaster, killDuring(savepointSQL), "killed while a commit with a savepoint waits"},
+	{"rewind-ddl", fault, 1, atMaster, killDuring(ddlSQL), "killed while CREATE TABLE waits"},
+	{"rewind-xa", fault, 1, atMaster, killDuring(xaSQL), "killed while XA PREPARE waits"},
+	{"lose-disk", disaster, 1, atMaster, (*round).empty, "the master returns without data"},
+
+	{"switchover", move, 4, nowhere, (*round).switchover, "failoverd switchover"},
+	{"raise", move, 1, []string{slave}, (*round).raise, "failoverd raise"},
+
+	{"empty", chore, 2, replicas, (*round).empty, "a replica returns without data"},
+	{"add", chore, 1, nowhere, (*round).add, "failoverd add-server with an empty server"},
+	{"add-foreign", chore, 1, nowhere, (*round).addForeign, "the inventory gets the address of somebody else's master"},
+	{"remove", chore, 2, leaves, (*round).remove, "taken out of the inventory, and left running"},
+	{"never-promote", chore, 1, replicas, (*round).neverPromote, "promote: never in the inventory"},
+	{"maintenance", chore, 2, replicas, (*round).maintenance, "failoverd maintenance"},
+	{"outside-replica", chore, 1, anywhere, outsider(false), "gets a replica that the inventory does not name"},
+	{"outside-acker", chore, 2, []string{master, candidate}, outsider(true), "the same, with semi-sync on"},
+	{"purge", chore, 2, anywhere, (*round).purge, "all binary logs are purged"},
+	{"errant-write", chore, 1, replicas, (*round).errantWrite, "root writes a row at a replica"},
+	{"verify", chore, 1, nowhere, (*round).verify, "failoverd verify"},
+}, breachOperations()...)
+
+func operationNamed(name string) (operation, bool) {
+	for _, op := range operations {
+		if op.name == name {
+			return op, true
+		}
+	}
+	return operation{}, false
+}
+
+// List is the table of operations, for people.
+func List() string {
+	var b strings.Builder
+	for _, op := range operations {
+		fmt.Fprintf(&b, "%-30s %-28s %s\n", op.name, strings.Join(slices.Compact(slices.Clone(op.seats)), ","), op.what)
+	}
+	return b.String()
+}

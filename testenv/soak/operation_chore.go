@@ -1,0 +1,151 @@
+package soak
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/failoverd/failoverd/testenv"
+)
+
+func (r *round) switchover(ctx context.Context, _ *testenv.Server) error {
+	return r.command(ctx, "switchover", r.Product, "--yes", "--wait", "20s")
+}
+
+func (r *round) raise(ctx context.Context, s *testenv.Server) error {
+	return r.command(ctx, "raise", r.Product, s.Name, "--yes", "--wait", "20s")
+}
+
+func (r *round) verify(ctx context.Context, _ *testenv.Server) error {
+	return r.command(ctx, "verify", r.Product)
+}
+
+func (r *round) empty(ctx context.Context, s *testenv.Server) error { return s.Renew(ctx) }
+
+func (r *round) maintenance(ctx context.Context, s *testenv.Server) error {
+	r.afterwards(func(ctx context.Context) error {
+		if !r.inMaintenance(s.Name) {
+			return nil
+		}
+		return r.command(ctx, "maintenance", r.Product, s.Name, "--end", "--yes", "--wait", "0")
+	})
+	return r.command(ctx, "maintenance", r.Product, s.Name, "--reason", "soak", "--yes", "--wait", "20s")
+}
+
+func (r *round) purge(ctx context.Context, s *testenv.Server) error {
+	return asRoot(ctx, s, "FLUSH LOCAL BINARY LOGS; PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
+}
+
+func (r *round) errantWrite(ctx context.Context, s *testenv.Server) error {
+	return despiteReadOnly(ctx, s, noteSQL)
+}
+
+// takeSpare starts the server that is not in the inventory, empty.
+func (r *round) takeSpare(ctx context.Context) (*testenv.Server, error) {
+	if r.spare.Running() {
+		return nil, errors.New("the spare server is in use")
+	}
+	return r.spare, r.spare.Renew(ctx)
+}
+
+// add leaves five servers. A slave then leaves and becomes the spare one.
+func (r *round) add(ctx context.Context, _ *testenv.Server) error {
+	s, err := r.takeSpare(ctx)
+	if err != nil {
+		return err
+	}
+	return r.command(ctx, "add-server", r.Product, s.Name, s.Addr(), "--zone", s.Zone, "--yes", "--wait", "0")
+}
+
+func (r *round) addForeign(ctx context.Context, _ *testenv.Server) error {
+	s, err := r.takeSpare(ctx)
+	if err != nil {
+		return err
+	}
+	if err := asRoot(ctx, s, "SET GLOBAL read_only = OFF; CREATE DATABASE other; CREATE TABLE other.t (id SERIAL)"); err != nil {
+		return err
+	}
+	r.afterwards(func(ctx context.Context) error {
+		if err := r.unlist(ctx, s); err != nil {
+			return err
+		}
+		if err := asRoot(ctx, s, "INSERT INTO other.t VALUES ()"); err != nil {
+			r.findf("somebody else's master was fenced or wiped: %v", err)
+		}
+		return nil
+	})
+	return r.list(ctx, s, slave)
+}
+
+func (r *round) remove(ctx context.Context, s *testenv.Server) error {
+	seat := slave
+	if s == r.inSeat(dump) {
+		seat = dump
+	}
+	r.afterwards(func(ctx context.Context) error { return r.list(ctx, s, seat) })
+	return r.unlist(ctx, s)
+}
+
+func (r *round) neverPromote(ctx context.Context, s *testenv.Server) error {
+	const never = ", promote: never"
+	r.afterwards(func(ctx context.Context) error {
+		return r.edit(ctx, func(text string) string { return strings.ReplaceAll(text, never, "") })
+	})
+	return r.edit(ctx, func(text string) string { return strings.Replace(text, "{name: "+s.Name, "{name: "+s.Name+never, 1) })
+}
+
+// outsider only receives, as a reader of the binary log does. That is enough to acknowledge.
+func outsider(acks bool) func(*round, context.Context, *testenv.Server) error {
+	return func(r *round, ctx context.Context, source *testenv.Server) error {
+		s, err := r.takeSpare(ctx)
+		if err != nil {
+			return err
+		}
+		r.afterwards(func(context.Context) error { s.Kill(); return nil })
+		executed, err := source.Executed(ctx)
+		if err != nil {
+			return err
+		}
+		if err := s.Exec(ctx, "SET GLOBAL gtid_purged = ?", executed); err != nil {
+			return err
+		}
+		return errors.Join(s.Follow(ctx, source, acks), s.Exec(ctx, "STOP REPLICA SQL_THREAD"))
+	}
+}
+
+func lineOf(s *testenv.Server) *regexp.Regexp {
+	return regexp.MustCompile(`.*\{name: ` + s.Name + `,.*\n`)
+}
+
+func (r *round) list(ctx context.Context, s *testenv.Server, seat string) error {
+	return r.edit(ctx, func(text string) string {
+		if lineOf(s).MatchString(text) {
+			return text
+		}
+		return text + fmt.Sprintf("      - {name: %s, host: %s, port: %d, zone: %s, seat: %s}\n", s.Name, s.Host, s.Port, s.Zone, seat)
+	})
+}
+
+func (r *round) unlist(ctx context.Context, s *testenv.Server) error {
+	return r.edit(ctx, func(text string) string { return lineOf(s).ReplaceAllString(text, "") })
+}
+
+// edit changes the inventory as an operator does: print, edit, apply.
+func (r *round) edit(ctx context.Context, change func(string) string) error {
+	now, err := r.Client.Inventory(ctx)
+	if err != nil {
+		return err
+	}
+	wanted, path := change(now.Inventory), filepath.Join(r.Dir, "products.yaml")
+	if wanted == now.Inventory {
+		return nil
+	}
+	if err := os.WriteFile(path, []byte(wanted), 0o644); err != nil {
+		return err
+	}
+	return r.command(ctx, "apply", "-f", path, "--yes")
+}

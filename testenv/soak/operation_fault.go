@@ -1,0 +1,94 @@
+package soak
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/testenv"
+)
+
+func (r *round) kill(_ context.Context, s *testenv.Server) error { s.Kill(); return nil }
+
+func (r *round) stop(ctx context.Context, s *testenv.Server) error { return shutDown(ctx, s) }
+
+func (r *round) crash(ctx context.Context, s *testenv.Server) error {
+	s.Kill()
+	return s.Start(ctx)
+}
+
+func (r *round) freeze(_ context.Context, s *testenv.Server) error { return s.Freeze() }
+
+func (r *round) isolate(_ context.Context, s *testenv.Server) error {
+	var watchers, outside []string
+	for _, w := range r.Watchers {
+		watchers = append(watchers, w.Name)
+	}
+	for _, other := range r.Chain.Servers {
+		if !r.listed(other.Name) {
+			outside = append(outside, other.Name)
+		}
+	}
+	return r.Chain.Isolate(s.Name, watchers, outside...)
+}
+
+func (r *round) cutLink(_ context.Context, s *testenv.Server) error {
+	return r.Chain.Cut(s.Name, r.inSeat(master).Name)
+}
+
+// floodClients is more than the servers' max_connections.
+const floodClients = 230
+
+func (r *round) flood(ctx context.Context, s *testenv.Server) error {
+	if err := r.isolate(ctx, s); err != nil {
+		return err
+	}
+	var all sync.WaitGroup
+	target := r.inSeat(master).Name
+	for range floodClients {
+		all.Go(func() { r.load.insert(ctx, "flood", target, hasty) })
+	}
+	all.Wait()
+	return nil
+}
+
+func (r *round) killLeader(ctx context.Context, _ *testenv.Server) error {
+	for _, w := range r.Watchers {
+		if !w.Running() {
+			return errors.New("the watchers would lose their majority")
+		}
+	}
+	leader := r.Leader(ctx)
+	if leader == nil {
+		return errors.New("no watcher leads")
+	}
+	leader.Kill()
+	return nil
+}
+
+// Transactions that a rewind has to take back, or to leave to a clone. # stands for a unique number.
+const (
+	savepointSQL = "BEGIN; " + noteSQL + "; SAVEPOINT a; " + noteSQL + "; ROLLBACK TO a; COMMIT"
+	ddlSQL       = "CREATE TABLE shop.made_# (id INT PRIMARY KEY)"
+	xaSQL        = "XA START '#'; " + noteSQL + "; XA END '#'; XA PREPARE '#'; XA COMMIT '#'"
+	noteSQL      = "INSERT INTO shop.notes VALUES (UUID())"
+)
+
+func killDuring(statements string) func(*round, context.Context, *testenv.Server) error {
+	return func(r *round, ctx context.Context, s *testenv.Server) error {
+		// The first commit that waits keeps later ones out of the binary log.
+		defer r.load.hold()()
+		if err := r.isolate(ctx, s); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, 700*time.Millisecond)
+		defer cancel()
+		unique := strconv.FormatInt(time.Now().UnixMilli(), 10)
+		r.notef("the client got: %v", session(ctx, r.load.pools[s.Name], strings.ReplaceAll(statements, "#", unique)))
+		s.Kill()
+		return nil
+	}
+}
