@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -49,7 +48,11 @@ func (c *cli) rewind(ctx context.Context, o rewind.Options) error {
 		return err
 	}
 	if o.KeptAt == "" {
-		o.KeptAt = strings.TrimSuffix(o.DataDir, "/") + "-errant"
+		dataDir, err := filepath.Abs(o.DataDir) // beside it, also when it is "."
+		if err != nil {
+			return usageError(err)
+		}
+		o.KeptAt = dataDir + "-errant"
 	}
 	if o.KeptAt, err = filepath.Abs(o.KeptAt); err != nil {
 		return usageError(err)

@@ -55,6 +55,8 @@ func ForRewind(c topology.Case, open *Progress, name string, held topology.GTIDS
 		return Rewind{Why: fmt.Sprintf("%s was seen to have committed %s", name, committed)}
 	case !foreign.Common(server.Doubt).Empty():
 		return Rewind{Why: fmt.Sprintf("the chain may hold %s with another content", foreign.Common(server.Doubt))}
+	case p.Up(name): // the watchers' last look may be from before its end
+		return Rewind{Again: true, Why: name + " still answers, and the binary log of a server that runs is never cut"}
 	}
 	return Rewind{Cut: foreign, Why: fmt.Sprintf("%s holds %d transactions that nobody acknowledged", name, foreign.Count())}
 }

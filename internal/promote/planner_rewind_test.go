@@ -18,13 +18,14 @@ func TestForRewind(t *testing.T) {
 	unacknowledged := topology.GTIDSpan(b.UUID, 100, 102)
 	held := master.Executed.Union(unacknowledged)
 	waits := held.Union(topology.GTIDSpan(master.UUID, 1_000_000, 1_000_001)) // at a
-	away := func(c *topology.Case) {
+	stop := func(c *topology.Case, name string) {
 		c.Views = slices.Clone(c.Views)
 		for i, view := range c.Views {
 			c.Views[i].Sightings = maps.Clone(view.Sightings)
-			c.Views[i].Sightings["a"] = topology.Sighting{Contact: topology.Refused}
+			c.Views[i].Sightings[name] = topology.Sighting{Contact: topology.Refused}
 		}
 	}
+	away := func(c *topology.Case) { stop(c, "a") }
 	dumpHasIt := func(c *topology.Case) { // it executes what it receives, acknowledged or not
 		c.Chain.Servers[3].Standing = topology.Quarantined
 		c.Views = slices.Clone(c.Views)
@@ -65,6 +66,8 @@ func TestForRewind(t *testing.T) {
 			change: func(c *topology.Case) { c.Chain.Policy.Durability = topology.Async }},
 		"it was seen to be committed": {server: "b", held: held, why: "was seen to have committed",
 			change: func(c *topology.Case) { c.Chain.HighWater = topology.GTIDSpan(b.UUID, 100, 100) }},
+		"a server that still answers": {server: "b", held: held, again: true, why: "still answers",
+			change: func(c *topology.Case) { c.Views = healthy.Views }},
 		"a quarantined server": {server: "b", held: held, why: "is quarantined",
 			change: func(c *topology.Case) { c.Chain.Servers[1].Standing = topology.Quarantined }},
 		"the same GTIDs with another content": {server: "b", held: held, why: "another content",
@@ -73,6 +76,9 @@ func TestForRewind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			live := healthy
 			live.Chain.Servers = append([]topology.Server(nil), healthy.Chain.Servers...)
+			if c.server == "b" {
+				stop(&live, "b")
+			}
 			if c.change != nil {
 				c.change(&live)
 			}

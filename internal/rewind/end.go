@@ -1,11 +1,10 @@
 package rewind
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
+	"slices"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -21,19 +20,22 @@ type End struct {
 	Set topology.GTIDSet
 	// Bytes is how long it is.
 	Bytes int64
+	// Kinds names the kinds of statement in it.
+	Kinds []string
 }
 
 // ErrStays is wrapped when the end cannot be taken back. Nothing was changed then.
 var ErrStays = errors.New("the binary log stays as it is")
 
-// tried are the versions whose recovery is known to roll back what the log does not have.
-var tried = regexp.MustCompile(`^(8\.0\.(2[6-9]|[3-9]\d)|8\.4|9\.\d+)\b`)
-
 // End finds the end that begins with the first of the foreign transactions, and proves as far as the file tells that
 // recovery will roll each of them back. The server's own answer after its start is the last word.
 func (l *Log) End(foreign topology.GTIDSet) (*End, error) {
-	if !tried.MatchString(l.Version) {
-		return nil, fmt.Errorf("%w: it was not tried with MySQL %s", ErrStays, l.Version)
+	on := seriesOf(l.Version)
+	if on == 0 {
+		return nil, fmt.Errorf("%w: rewind was tested with MySQL %s, and this is %s", ErrStays, everySeries, l.Version)
+	}
+	if !l.crashed {
+		return nil, fmt.Errorf("%w: MySQL closed it cleanly, so everything in it was committed", ErrStays)
 	}
 	if others := foreign.WithoutServer(l.UUID); !others.Empty() {
 		return nil, fmt.Errorf("%w: %s came from another server", ErrStays, others)
@@ -45,7 +47,7 @@ func (l *Log) End(foreign topology.GTIDSet) (*End, error) {
 		return nil, fmt.Errorf("%w: it does not hold %s", ErrStays, missing)
 	}
 	end := &End{Log: l, At: -1, Set: foreign}
-	t := &tail{parser: l.parser(), sessions: map[uint32]topology.GTIDSet{}}
+	t := &tail{series: on, parser: l.parser(), sessions: map[uint32]topology.GTIDSet{}}
 	err := l.each(0, func(at int64, raw []byte) error {
 		if kind := replication.EventType(raw[4]); !isGTID(kind) && end.At < 0 {
 			return nil
@@ -75,22 +77,31 @@ func (l *Log) End(foreign topology.GTIDSet) (*End, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", l.Path, err)
 	}
-	end.Bytes = l.size - end.At
+	if err := onlyInnoDB(l.dataDir); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrStays, err)
+	}
+	end.Bytes, end.Kinds = l.size-end.At, t.kinds
 	return end, nil
 }
 
-// tail checks the transactions of the end one after the other.
+// tail checks the transactions of the end one after the other. The last may be incomplete, as after any crash.
 type tail struct {
 	parser *replication.BinlogParser
 	gtid   topology.GTIDSet // of the present one
 	// sessions has the latest transaction of each session: one that waits for its acknowledgement begins no other.
 	sessions map[uint32]topology.GTIDSet
 	first    int64 // the number of the first transaction of the end, in this file
+	series   series
+	open     bool // after BEGIN, and before the XID event
+	kinds    []string
 }
 
 func (t *tail) begin(gtid topology.GTIDSet, e *replication.GTIDEvent) error {
 	if t.first == 0 {
 		t.first = e.SequenceNumber
+	}
+	if t.open {
+		return fmt.Errorf("%w: %s does not end with a commit of InnoDB", ErrStays, t.gtid)
 	}
 	t.gtid = gtid
 	if e.LastCommitted >= t.first {
@@ -109,8 +120,21 @@ func (t *tail) event(e *replication.BinlogEvent) error {
 		}
 	case *replication.QueryEvent:
 		return t.query(event)
+	case *replication.XIDEvent:
+		t.open = false
+	default:
+		if !t.open || !slices.Contains(changeEvents, e.Header.EventType) {
+			return fmt.Errorf("%w: %s has an event that rewind was not tested with (%s)", ErrStays, t.gtid, e.Header.EventType)
+		}
 	}
 	return nil
+}
+
+// changeEvents are the events that a transaction may have beside its statements.
+var changeEvents = []replication.EventType{
+	replication.TABLE_MAP_EVENT, replication.WRITE_ROWS_EVENTv2, replication.UPDATE_ROWS_EVENTv2, replication.DELETE_ROWS_EVENTv2,
+	replication.PARTIAL_UPDATE_ROWS_EVENT, replication.ROWS_QUERY_EVENT,
+	replication.INTVAR_EVENT, replication.RAND_EVENT, replication.USER_VAR_EVENT,
 }
 
 func (t *tail) query(e *replication.QueryEvent) error {
@@ -118,14 +142,40 @@ func (t *tail) query(e *replication.QueryEvent) error {
 		return fmt.Errorf("%w: the session that wrote %s had its answer for %s, so that was committed", ErrStays, t.gtid, before)
 	}
 	t.sessions[e.SlaveProxyID] = t.gtid
-	switch {
-	case bytes.Equal(e.Query, []byte("BEGIN")):
-	case bytes.Equal(e.Query, []byte("COMMIT")):
-		return fmt.Errorf("%w: %s changed a table that is not transactional, or nothing", ErrStays, t.gtid)
-	case !loggedWithXid(e.StatusVars): // XA START too
-		return fmt.Errorf("%w: %s is a statement that recovery does not roll back", ErrStays, t.gtid)
+	names, err := t.statement(e)
+	if err != nil {
+		return fmt.Errorf("%w: %s %w", ErrStays, t.gtid, err)
+	}
+	for _, name := range names {
+		if !slices.Contains(t.kinds, name) {
+			t.kinds = append(t.kinds, name)
+		}
 	}
 	return nil
+}
+
+// statement holds a query against the allow list, and names its kinds.
+func (t *tail) statement(e *replication.QueryEvent) ([]string, error) {
+	sql, at := string(e.Query), inTransaction
+	switch {
+	case sql == "BEGIN":
+		t.open = true
+	case sql == "COMMIT", sql == "ROLLBACK":
+		return nil, errors.New("changed a table that is not transactional, or nothing")
+	case e.ErrorCode != 0, !t.open && !loggedWithXid(e.StatusVars): // XA START too
+		return nil, errors.New("is a statement that recovery does not roll back")
+	case !t.open:
+		at = definition
+	}
+	d, err := dialectOf(e.StatusVars)
+	if err != nil {
+		return nil, err
+	}
+	tokens, err := d.tokens(sql)
+	if err != nil {
+		return nil, err
+	}
+	return kindsOf(tokens, at, t.series)
 }
 
 // Cut takes the end away, on the disk too when it returns.

@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -20,13 +17,27 @@ type Leader interface {
 	Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error)
 }
 
-// guardPause is how long a guard rests after a question without an answer.
-const guardPause = time.Second
+const (
+	// guardPause is how long a guard rests after a question without an answer, retryPause before it tries a failed order again.
+	guardPause = time.Second
+	retryPause = 200 * time.Millisecond
+	// endPatience is how long an order may take, until the killed process has disappeared.
+	endPatience = 2 * time.Second
+	// tablesPatience is how long the search for tables outside InnoDB may hold up a kill.
+	tablesPatience = 500 * time.Millisecond
+)
 
-// Guard waits for orders until ctx ends, and ends the mysqld of the data directory when the leader says so.
+// Guard waits for orders until ctx ends, and kills the mysqld of the data directory when the leader says so. When it did
+// not kill it, it tells the leader why.
 func Guard(ctx context.Context, dataDir string, leader Leader, logger hclog.Logger) {
-	ask, silent := api.GuardRequest{}, ""
+	if _, err := proc.serverIn(dataDir); err != nil {
+		logger.Warn("mysqld could not be killed now", "error", err)
+	}
+	next, silent := api.GuardRequest{}, ""
 	for ctx.Err() == nil {
+		// A result is told once. Later it could be taken for that of another order, and an older leader refuses Failed.
+		ask := next
+		next = api.GuardRequest{}
 		var reply api.GuardReply
 		uuid, err := serverUUID(dataDir) // a copy of another server's data brings a new one
 		if err == nil {
@@ -41,82 +52,85 @@ func Guard(ctx context.Context, dataDir string, leader Leader, logger hclog.Logg
 				logger.Warn("no orders can be had", "error", err)
 			}
 			silent = err.Error()
-			select {
-			case <-time.After(guardPause):
-			case <-ctx.Done():
+			rest(ctx, guardPause)
+			continue
+		}
+		silent = ""
+		switch {
+		case !reply.End:
+		case !ask.Confirm:
+			if ask.Failed != "" {
+				rest(ctx, retryPause)
 			}
-			continue
-		}
-		confirmed := ask.Confirm
-		ask.Confirm, ask.Ended, silent = false, false, ""
-		if reply.End && !confirmed {
-			ask.Confirm = true // the answer may have been under way for long
-			continue
-		}
-		if reply.End {
+			next.Confirm = true // the answer may have been under way for long
+		default:
 			logger.Warn("ending mysqld", "why", reply.Why)
-			if err := end(ctx, dataDir); err != nil {
+			err := kill(ctx, dataDir)
+			if next.Ended = err == nil; err != nil {
 				logger.Error("mysqld was not ended", "error", err)
-				continue
+				next.Failed = err.Error()
 			}
-			ask.Ended = true
 		}
 	}
 }
 
-// endPatience is how long a killed process may take to disappear.
-const endPatience = 2 * time.Second
+func rest(ctx context.Context, pause time.Duration) {
+	select {
+	case <-time.After(pause):
+	case <-ctx.Done():
+	}
+}
 
-// end kills the mysqld that works in a data directory, and returns when it is gone.
-func end(ctx context.Context, dataDir string) error {
-	dataDir, err := filepath.EvalSymlinks(dataDir)
+// kill sends SIGKILL to the mysqld that works in a data directory, and returns nil only when it saw that process end.
+func kill(ctx context.Context, dataDir string) error {
+	ctx, cancel := context.WithTimeout(ctx, endPatience)
+	defer cancel()
+	pid, err := proc.serverIn(dataDir)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, endPatience)
-	defer cancel()
-	for {
-		running, err := serverIn(dataDir)
-		if err != nil || running == 0 {
-			return err
-		}
-		process, err := os.FindProcess(running)
-		if err != nil {
-			return err
-		}
-		if err := process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
-			return fmt.Errorf("process %d: %w", running, err)
-		}
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("process %d still runs: %w", running, ctx.Err())
+	if pid == 0 {
+		return fmt.Errorf("no mysqld runs in %s. If the server is up, correct the guard's --datadir", dataDir)
+	}
+	process, err := os.FindProcess(pid) // a handle, which outlasts the number
+	if err != nil {
+		return err
+	}
+	defer process.Release()
+	if err := spared(pid, dataDir); err != nil {
+		return err
+	}
+	if err := ctx.Err(); err != nil {
+		return fmt.Errorf("the order is too old to be carried out: %w", err)
+	}
+	if err := process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
+		return fmt.Errorf("process %d: %w", pid, err)
+	}
+	for !proc.ended(pid) {
+		if rest(ctx, 5*time.Millisecond); ctx.Err() != nil {
+			return fmt.Errorf("process %d got SIGKILL and still runs: %w", pid, ctx.Err())
 		}
 	}
+	return nil
 }
 
-// serverIn finds the mysqld whose working directory is the data directory; 0 when there is none.
-func serverIn(dataDir string) (pid int, err error) {
-	processes, err := os.ReadDir("/proc")
-	if err != nil {
-		return 0, err
-	}
-	for _, p := range processes {
-		number, err := strconv.Atoi(p.Name())
+// spared says why a mysqld is not killed, whatever the order says.
+func spared(pid int, dataDir string) error {
+	tables := make(chan error, 1)
+	go func() { tables <- onlyInnoDB(dataDir) }()
+	select {
+	case err := <-tables:
 		if err != nil {
-			continue
+			return err
 		}
-		name, err := os.ReadFile(filepath.Join("/proc", p.Name(), "comm"))
-		if err != nil || !strings.HasPrefix(string(name), "mysqld") {
-			continue
-		}
-		state, err := os.ReadFile(filepath.Join("/proc", p.Name(), "stat"))
-		if _, rest, ok := strings.Cut(string(state), ") "); err != nil || !ok || strings.HasPrefix(rest, "Z") {
-			continue // it has ended, and nobody has asked how
-		}
-		if at, err := os.Readlink(filepath.Join("/proc", p.Name(), "cwd")); err == nil && at == dataDir {
-			return number, nil
-		}
+	case <-time.After(tablesPatience): // the disk may be what hangs. Rewind looks again, without a limit
 	}
-	return 0, nil
+	listens, err := proc.listens(pid)
+	switch {
+	case err != nil:
+		return fmt.Errorf("cannot tell whether mysqld (process %d) is shutting down: %w", pid, err)
+	case !listens:
+		return fmt.Errorf("mysqld (process %d) has no port open: it is shutting down or starting", pid)
+	}
+	return nil
 }

@@ -24,8 +24,11 @@ type Log struct {
 	// Held are all transactions in the binary log, those of earlier files included; Earlier are those alone.
 	Held, Earlier topology.GTIDSet
 
-	format []byte // the description of the format, which every reader of an event needs
-	size   int64  // up to the end of the last whole event
+	dataDir string
+	opened  os.FileInfo // the file before it was read
+	crashed bool        // the file was not closed, so the next start recovers
+	format  []byte      // the description of the format, which every reader of an event needs
+	size    int64       // up to the end of the last whole event
 }
 
 // encryptedMagic begins an encrypted file.
@@ -44,10 +47,15 @@ func Open(dataDir, base string) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{Path: path, UUID: uuid}
+	opened, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	l := &Log{Path: path, UUID: uuid, dataDir: dataDir, opened: opened}
 	err = l.each(0, func(_ int64, raw []byte) error {
 		switch kind := replication.EventType(raw[4]); {
 		case kind == replication.FORMAT_DESCRIPTION_EVENT:
+			l.crashed = raw[17]&inUse != 0
 			raw[17] &^= inUse // its checksum was made without this flag
 			l.format = bytes.Clone(raw)
 		case kind == replication.PREVIOUS_GTIDS_EVENT, isGTID(kind):
@@ -60,6 +68,15 @@ func Open(dataDir, base string) (*Log, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return l, nil
+}
+
+// unchanged returns an error when the file was written to since Open. A server's recovery does that too.
+func (l *Log) unchanged() error {
+	now, err := os.Stat(l.Path)
+	if err == nil && (now.Size() != l.opened.Size() || !now.ModTime().Equal(l.opened.ModTime())) {
+		err = fmt.Errorf("%s was written to meanwhile", l.Path)
+	}
+	return err
 }
 
 // inUse marks the file of a server that runs, or did not end by itself (LOG_EVENT_BINLOG_IN_USE_F).

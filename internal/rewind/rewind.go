@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -68,7 +67,7 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 			return nil
 		}
 		if o.DryRun {
-			fmt.Fprintf(out, "%s. The last %d bytes of %s would be cut off\n", reply.Why, end.Bytes, log.Path)
+			fmt.Fprintf(out, "%s. The last %d bytes of %s would be cut off: %s\n", reply.Why, end.Bytes, log.Path, strings.Join(end.Kinds, "; "))
 			return nil
 		}
 		saved, err := save(asking, watchers, ask, reply, end, o)
@@ -78,6 +77,10 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 		}
 		if saved.Saved == "" {
 			continue // the chain moved on meanwhile
+		}
+		if err := errors.Join(stopped(o.DataDir), log.unchanged()); err != nil { // the questions took time
+			fmt.Fprintf(out, "nothing was changed: %s\n", err)
+			return nil
 		}
 		if err := end.Cut(); err != nil {
 			return fmt.Errorf("cutting %s: %w", log.Path, err)
@@ -89,11 +92,7 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 
 // stopped says why the files may not be changed: a server that runs writes to them.
 func stopped(dataDir string) error {
-	dataDir, err := filepath.EvalSymlinks(dataDir)
-	if err != nil {
-		return err
-	}
-	running, err := serverIn(dataDir)
+	running, err := proc.serverIn(dataDir)
 	if err == nil && running != 0 {
 		err = fmt.Errorf("mysqld runs in %s (process %d). This command is for the time before it starts; --dry-run only looks", dataDir, running)
 	}

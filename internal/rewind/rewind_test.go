@@ -103,3 +103,32 @@ func TestItIsSavedFirst(t *testing.T) {
 		assert.Equal(t, left, after.Held.Count())
 	}
 }
+
+func TestNothingIsCutBesideATableOutsideInnoDB(t *testing.T) {
+	for sdi, why := range map[string]string{
+		`{"dd_object": {"name": "m", "engine": "MyISAM"}}`:     `"shop.m" (MyISAM) is not InnoDB`,
+		`{"dd_object": {"name": "slow_log", "engine": "CSV"}}`: "is not InnoDB",
+		`{"dd_object": {"name": "m", "engine": "MEMORY"}}`:     "",
+		`{"dd_obj`: "cannot tell",
+	} {
+		dir, log, chain := killed(t)
+		require.NoError(t, os.Symlink(t.TempDir(), filepath.Join(dir, "shop")))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "shop", "m_400.sdi"), []byte(sdi), 0o600))
+		if _, err := log.End(log.Held.Minus(chain)); why == "" {
+			assert.NoError(t, err)
+		} else {
+			assert.ErrorContains(t, err, why)
+		}
+	}
+}
+
+func TestALogThatWasWrittenToMeanwhileStays(t *testing.T) {
+	dir, log, chain := killed(t)
+	var said bytes.Buffer
+	watchers := answers(func(ask api.RewindRequest) api.RewindReply {
+		require.NoError(t, os.Chtimes(log.Path, time.Time{}, time.Now().Add(time.Hour)))
+		return api.RewindReply{Cut: ask.Held.Minus(chain), Saved: "errant/shop/a/1"}
+	})
+	require.NoError(t, Run(t.Context(), Options{DataDir: dir, LogBin: "binlog", Wait: time.Minute}, watchers, &said))
+	assert.Regexp(t, "^nothing was changed: .* was written to meanwhile", said.String())
+}

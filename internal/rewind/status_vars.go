@@ -25,29 +25,53 @@ var statusLengths = map[byte]int{
 	20:     1, // default_table_encryption
 }
 
-// ddlXid is the variable of a data definition that the engine commits together with the binary log.
-const ddlXid = 17
+const (
+	sqlMode       = 1
+	characterSets = 4 // the client's comes first, as the number of a collation
+	// ddlXid is the variable of a data definition that the engine commits together with the binary log.
+	ddlXid = 17
+)
 
-// loggedWithXid says that recovery rolls the statement back when the binary log does not have it.
+// loggedWithXid says that InnoDB rolls its part of the statement back when the binary log does not have it.
 func loggedWithXid(vars []byte) bool {
+	xid := statusVar(vars, ddlXid)
+	return xid != nil && binary.LittleEndian.Uint64(xid) != 0
+}
+
+// dialectOf is that of the session which sent the statement.
+func dialectOf(vars []byte) (dialect, error) {
+	const ansiQuotes, noBackslashEscapes = 1 << 2, 1 << 20
+	mode, sets := statusVar(vars, sqlMode), statusVar(vars, characterSets)
+	if mode == nil || sets == nil {
+		return dialect{}, errUnclear
+	}
+	bits := binary.LittleEndian.Uint64(mode)
+	return dialect{ansiQuotes: bits&ansiQuotes != 0, noBackslashEscapes: bits&noBackslashEscapes != 0,
+		utf8: isUTF8(binary.LittleEndian.Uint16(sets))}, nil
+}
+
+// isUTF8 knows the collations of utf8mb3 and utf8mb4 by their IDs in information_schema.COLLATIONS.
+func isUTF8(id uint16) bool {
+	return id == 33 || id == 45 || id == 46 || id == 76 || id == 83 || 192 <= id && id <= 247 || 255 <= id && id <= 323
+}
+
+// statusVar is the value of one variable; nil when it is not there, or comes after one that is not known.
+func statusVar(vars []byte, wanted byte) []byte {
 	for len(vars) > 1 {
 		code, rest := vars[0], vars[1:]
 		length, known := statusLengths[code]
-		if code == ddlXid {
-			return len(rest) >= 8 && binary.LittleEndian.Uint64(rest) != 0
-		}
-		if !known {
-			return false
-		}
 		if length < 0 {
 			length = lengthOf(code, rest)
 		}
-		if length > len(rest) {
-			return false
+		if !known || length > len(rest) {
+			return nil
+		}
+		if code == wanted {
+			return rest[:length]
 		}
 		vars = rest[length:]
 	}
-	return false
+	return nil
 }
 
 // lengthOf reads the length of a variable that begins with it.

@@ -1,0 +1,93 @@
+package rewind
+
+import (
+	"context"
+	"errors"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+)
+
+// orders are the leader of a test.
+type orders func(api.GuardRequest) (api.GuardReply, error)
+
+func (o orders) Guard(_ context.Context, ask api.GuardRequest) (api.GuardReply, error) { return o(ask) }
+
+// order has a guard kill its server, and returns its report.
+func order(t *testing.T, dataDir string) (report api.GuardRequest) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	Guard(ctx, dataDir, orders(func(ask api.GuardRequest) (api.GuardReply, error) {
+		if report = ask; ask.Ended || ask.Failed != "" {
+			cancel()
+		}
+		return api.GuardReply{End: true}, nil
+	}), hclog.NewNullLogger())
+	return report
+}
+
+func TestAGuardThatFindsNoServerReportsNoKill(t *testing.T) {
+	dir, _, _ := killed(t)
+	report := order(t, dir)
+	assert.False(t, report.Ended)
+	assert.Contains(t, report.Failed, "mysqld runs in "+dir)
+}
+
+func TestAGuardGoesOnWhenAnOlderLeaderRefusesItsReport(t *testing.T) {
+	dir, _, _ := killed(t)
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		refused := false
+		Guard(ctx, dir, orders(func(ask api.GuardRequest) (api.GuardReply, error) {
+			if refused {
+				assert.Equal(t, api.GuardRequest{UUID: ask.UUID}, ask)
+				cancel()
+			}
+			if refused = ask.Failed != "" || ask.Ended; refused {
+				return api.GuardReply{}, errors.New("unknown field")
+			}
+			return api.GuardReply{End: true}, nil
+		}), hclog.NewNullLogger())
+	})
+}
+
+func TestWhomAGuardKills(t *testing.T) {
+	s := startServer(t)
+	ctx := t.Context()
+	t.Chdir(s.Dir) // the path is relative
+
+	assert.ErrorContains(t, stopped("data"), "This command is for the time before it starts")
+	_, err := processes(t.TempDir()).serverIn("data")
+	assert.ErrorContains(t, err, "cannot tell", "from another container, only its locks are seen")
+
+	require.NoError(t, s.Exec(ctx, "CREATE TABLE shop.m (v INT) ENGINE = MyISAM"))
+	require.Contains(t, order(t, "data").Failed, `"shop.m" (MyISAM) is not InnoDB`)
+	require.NoError(t, s.Exec(ctx, "ALTER TABLE shop.m ENGINE = InnoDB"))
+
+	require.NoError(t, s.Freeze())
+	require.True(t, order(t, "data").Ended)
+	require.Eventually(t, s.Died, time.Minute, 5*time.Millisecond)
+
+	require.NoError(t, s.Start(ctx))
+	require.NoError(t, s.Exec(ctx, "SET GLOBAL read_only = OFF"))
+	before := executed(t, s)
+	require.NoError(t, s.Exec(ctx, "INSERT INTO shop.m VALUES (1)"))
+	pid := s.PID()
+	require.NoError(t, syscall.Kill(pid, syscall.SIGTERM))
+	require.Eventually(t, func() bool { listens, _ := proc.listens(pid); return !listens }, time.Minute, time.Millisecond)
+	require.NoError(t, s.Freeze()) // a shutdown that takes long
+	require.Contains(t, order(t, "data").Failed, "shutting down")
+	require.NoError(t, s.Thaw())
+	require.Eventually(t, func() bool { return !s.Running() }, time.Minute, 5*time.Millisecond)
+	log := logOf(t, s)
+	_, err = log.End(log.Held.Minus(before))
+	assert.ErrorContains(t, err, "closed it cleanly")
+}

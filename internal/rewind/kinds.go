@@ -1,0 +1,177 @@
+package rewind
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// series is a set of release series of MySQL.
+type series uint8
+
+const (
+	mysql80 series = 1 << iota
+	mysql84
+	mysql97
+	everySeries = mysql80 | mysql84 | mysql97
+)
+
+var triedSeries = []struct {
+	series   series
+	name     string
+	versions *regexp.Regexp
+}{
+	{mysql80, "8.0", regexp.MustCompile(`^8\.0\.(2[6-9]|[3-9]\d)\b`)},
+	{mysql84, "8.4", regexp.MustCompile(`^8\.4\.\d`)},
+	{mysql97, "9.7", regexp.MustCompile(`^9\.7\.\d`)},
+}
+
+// seriesOf is the series of a version; none when rewind was not tested with it.
+func seriesOf(version string) series {
+	for _, tried := range triedSeries {
+		if tried.versions.MatchString(version) {
+			return tried.series
+		}
+	}
+	return 0
+}
+
+func (s series) String() string {
+	var names []string
+	for _, tried := range triedSeries {
+		if s&tried.series != 0 {
+			names = append(names, tried.name)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// place is where a kind stands in the binary log.
+type place uint8
+
+const (
+	inTransaction place = iota // from BEGIN to the XID event
+	definition                 // a transaction of its own, with the XID in its event
+	alterClause                // one clause of an ALTER TABLE
+)
+
+// kind is a kind of statement that crash recovery was seen to roll back without a trace.
+type kind struct {
+	name  string
+	on    series
+	place place
+	// pattern matches the whole outline of the statement or clause. An underscore between spaces is any one token.
+	pattern string
+}
+
+const (
+	definer     = `(DEFINER = _ @ _ )?`
+	viewOptions = `(ALGORITHM = _ )?` + definer + `(SQL SECURITY _ )?`
+	tableOption = `(ENGINE (= )?INNODB |(AUTO_INCREMENT|COMMENT|ROW_FORMAT|KEY_BLOCK_SIZE|STATS_PERSISTENT) (= )?_ |` +
+		`(DEFAULT )?(CHARSET|CHARACTER SET|COLLATE) (= )?_ )`
+	createTable = `CREATE TABLE (IF NOT EXISTS )?_ `
+	tableBody   = `\(\) (` + tableOption + `(, )?)*`
+)
+
+// kinds is the allow list: nothing else is cut off. An XID in the event does not suffice, because recovery undoes only
+// what InnoDB has prepared, and some statements change files before that. The first row that matches counts.
+// TestEveryKindIsRolledBack tries each row on a real server; a row gets a series once that has passed with -every-kind.
+var kinds = []kind{
+	{"row changes", everySeries, inTransaction, `BEGIN `},
+	{"SAVEPOINT", everySeries, inTransaction, `SAVEPOINT _ `},
+	{"INSERT, UPDATE, DELETE, REPLACE in statement format", everySeries, inTransaction, `(INSERT|UPDATE|DELETE|REPLACE) .*`},
+	{"CREATE TABLE ... SELECT", everySeries, inTransaction, createTable + tableBody + `START TRANSACTION `},
+
+	{"CREATE TABLE", everySeries, definition, createTable + `(LIKE _ |` + tableBody + `(PARTITION BY .*)?)`},
+	{"DROP TABLE", everySeries, definition, `DROP TABLE .*`},
+	{"RENAME TABLE", everySeries, definition, `RENAME TABLES? .*`},
+	{"TRUNCATE TABLE", everySeries, definition, `TRUNCATE (TABLE )?_ `},
+	{"CREATE, DROP INDEX", everySeries, definition, `(CREATE (UNIQUE |FULLTEXT |SPATIAL )?|DROP )INDEX .*`},
+	{"CREATE, ALTER, DROP VIEW", everySeries, definition, `(CREATE (OR REPLACE )?|ALTER |DROP )` + viewOptions + `VIEW .*`},
+	{"CREATE, DROP TRIGGER", everySeries, definition, `(CREATE|DROP) ` + definer + `TRIGGER .*`},
+	{"CREATE, ALTER, DROP PROCEDURE", everySeries, definition, `(CREATE|ALTER|DROP) ` + definer + `PROCEDURE .*`},
+	// Only a stored function is logged with a definer. DROP FUNCTION does not tell it from a loadable one.
+	{"CREATE, ALTER FUNCTION (stored)", everySeries, definition, `(CREATE DEFINER = _ @ _ |ALTER )FUNCTION .*`},
+	{"CREATE, ALTER, DROP EVENT", everySeries, definition, `(CREATE|ALTER|DROP) ` + definer + `EVENT .*`},
+	// 8.0 and 8.4 keep the directory, and the same statement then stops the applier.
+	{"CREATE DATABASE", mysql97, definition, `CREATE (DATABASE|SCHEMA) (IF NOT EXISTS )?_ ` + tableOption + `*`},
+	{"CREATE, ALTER, DROP USER", everySeries, definition, `(CREATE|ALTER|DROP) USER .*`},
+	{"GRANT, REVOKE", everySeries, definition, `(GRANT|REVOKE) .*`},
+
+	{"ALTER TABLE: ADD, DROP, TRUNCATE, REORGANIZE PARTITION", everySeries, alterClause, `(ADD|DROP|TRUNCATE|REORGANIZE) PARTITION .*`},
+	{"ALTER TABLE: PARTITION BY, REMOVE PARTITIONING", everySeries, alterClause, `PARTITION BY .*|REMOVE PARTITIONING `},
+	{"ALTER TABLE: ADD, DROP, ALTER a column, index or constraint", everySeries, alterClause, `(ADD|DROP|ALTER) .*`},
+	{"ALTER TABLE: MODIFY, CHANGE", everySeries, alterClause, `(MODIFY|CHANGE) .*`},
+	{"ALTER TABLE: RENAME", everySeries, alterClause, `RENAME .*`},
+	{"ALTER TABLE: CONVERT TO, FORCE, table options", everySeries, alterClause, `FORCE |(CONVERT TO )?` + tableOption + `+`},
+	{"ALTER TABLE: ALGORITHM, LOCK", everySeries, alterClause, `(ALGORITHM|LOCK) (= )?_ `},
+}
+
+// patterns are those of kinds, in their order. They are compiled late, since most runs of the program need none.
+var patterns = sync.OnceValue(func() (all []*regexp.Regexp) {
+	token := regexp.MustCompile(`\b_ `)
+	for _, k := range kinds {
+		all = append(all, regexp.MustCompile(`^(`+token.ReplaceAllLiteralString(k.pattern, `[^ ]+ `)+`)$`))
+	}
+	return all
+})
+
+// kindsOf names the kinds of a statement, given as tokens, or says why it may not be cut off. The reason quotes nothing
+// of the statement, which may hold a secret.
+func kindsOf(tokens []string, at place, on series) (names []string, err error) {
+	parts := [][]string{outline(tokens)}
+	if startsWith(tokens, "CREATE", "TABLE") || startsWith(tokens, "ALTER", "TABLE") {
+		for i := range tokens { // a partition can have these too, within parentheses
+			if tokens[i] == "TABLESPACE" || startsWith(tokens[i:], "DATA", "DIRECTORY") {
+				return nil, errors.New("has TABLESPACE or DATA DIRECTORY, and recovery does not roll back every change of such files")
+			}
+		}
+	}
+	if at == definition && startsWith(tokens, "ALTER", "TABLE") && len(parts[0]) > 3 {
+		at, parts = alterClause, clauses(parts[0][3:])
+	}
+	for _, part := range parts {
+		k, listed := kindOf(part, at)
+		switch {
+		case !listed:
+			return nil, errors.New("is a kind of statement that recovery does not roll back, or that rewind was not tested with")
+		case k.on&on == 0:
+			return nil, fmt.Errorf("is %s, which is cut off on MySQL %s only", k.name, k.on)
+		}
+		names = append(names, k.name)
+	}
+	return names, nil
+}
+
+func kindOf(outline []string, at place) (kind, bool) {
+	text := strings.Join(outline, " ") + " "
+	for i, k := range kinds {
+		if k.place == at && patterns()[i].MatchString(text) {
+			return k, true
+		}
+	}
+	return kind{}, false
+}
+
+// clauses splits what follows the table's name in the outline of an ALTER TABLE.
+func clauses(outline []string) (all [][]string) {
+	from := 0
+	for i, token := range outline {
+		switch {
+		case i > from && (startsWith(outline[i:], "PARTITION", "BY") || startsWith(outline[i:], "REMOVE", "PARTITIONING")):
+			all, from = append(all, outline[from:i]), i // these follow without a comma
+		case i == from+1 && token == "PARTITION":
+			return append(all, outline[from:]) // such a clause is the last, and its commas are between names
+		case token == ",":
+			all, from = append(all, outline[from:i]), i+1
+		}
+	}
+	return append(all, outline[from:])
+}
+
+func startsWith(tokens []string, words ...string) bool {
+	return len(tokens) >= len(words) && slices.Equal(tokens[:len(words)], words)
+}
