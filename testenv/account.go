@@ -9,7 +9,7 @@ var Accounts = struct {
 	Replication Account
 	// Probe reads the state of a server and nothing else.
 	Probe Account
-	// Control changes a server's role; it has no right to any table.
+	// Control changes a server's role, and reads tables to compare them.
 	Control Account
 	// App owns the database shop and has no administrative right, so read_only and offline_mode bind it.
 	App Account
@@ -48,6 +48,7 @@ func templateSQL() []string {
 		"GRANT EVENT, REFERENCES, REPLICATION SLAVE ON *.* TO control@'%'",
 		"GRANT SELECT ON performance_schema.* TO control@'%'",
 		"GRANT SELECT (User, Host) ON mysql.user TO control@'%'",
+		"GRANT SELECT, LOCK TABLES ON *.* TO control@'%'",
 		create(Accounts.App),
 		"CREATE DATABASE " + Database,
 		"GRANT ALL ON " + Database + ".* TO app@'%'",

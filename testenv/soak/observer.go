@@ -3,6 +3,7 @@ package soak
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +17,9 @@ import (
 
 // clock is how times are written.
 const clock = "15:04:05.000"
+
+// counters are the numbers in a text. A status that differs only in them is not noted again.
+var counters = regexp.MustCompile(`\b[0-9][0-9.ms]*`)
 
 // observer keeps asking for the status, and notes what it said.
 type observer struct {
@@ -44,7 +48,7 @@ func (o *observer) look(ctx context.Context) {
 		o.latest = p
 		c.protected, c.ready, c.alarmed, c.text = p.Protected, p.NoFailover == "" && p.Open == nil, alarmed(p), describe(p)
 	}
-	if n := len(o.claims); n == 0 || o.claims[n-1].text != c.text {
+	if n := len(o.claims); n == 0 || counters.ReplaceAllString(o.claims[n-1].text, "") != counters.ReplaceAllString(c.text, "") {
 		o.claims = append(o.claims, c)
 		fmt.Fprintf(&o.lines, "%s   %s\n", c.at.Format(clock), c.text)
 	}
@@ -88,7 +92,7 @@ func describe(p api.Product) string {
 	if p.Waiting != "" {
 		fmt.Fprintf(&b, "| waiting: %s", p.Waiting)
 	}
-	return strings.TrimSpace(b.String())
+	return strings.Join(strings.Fields(b.String()), " ")
 }
 
 func (o *observer) notef(format string, args ...any) {
