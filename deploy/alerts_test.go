@@ -66,7 +66,7 @@ func metrics(t *testing.T) (names []string) {
 func TestAlertsSpeakOfWhatThereIs(t *testing.T) {
 	var rules, alerted []string
 	for _, r := range topology.Rules {
-		rules = append(rules, r.Name)
+		rules = append(rules, string(r.Name))
 	}
 	known, seen := metrics(t), map[string]bool{}
 	for _, rule := range alerts(t) {

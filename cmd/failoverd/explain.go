@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -66,7 +65,7 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 	if e.Acks > 0 {
 		c.say("  ", acksText(topology.SemiSync, e.Acks, e.Ackers)+".")
 	}
-	if e.NoFailover != "" && !strings.HasPrefix(e.Verdict.Rule, "master-") {
+	if e.NoFailover != "" && !e.Verdict.Row().AboutMaster {
 		c.say("  ", "no failover would be possible now: "+e.NoFailover)
 	}
 	if e.Refill != nil {

@@ -249,7 +249,7 @@ func foreign(s *shell) {
 	s.backend.See("shop", views...)
 	for _, rule := range []string{"server-stray", "server-errant"} { // they are read first, and hold rows
 		live, err := s.backend.Live(s.ctx, "shop", false)
-		if err != nil || live.Verdict.Rule != rule {
+		if err != nil || string(live.Verdict.Rule) != rule {
 			panic(fmt.Sprint(rule, live.Verdict, err))
 		}
 		s.backend.Must(journal.Command{Actor: "failoverd", Accept: promote.For(live.Case, live.Verdict)})

@@ -300,7 +300,7 @@ func (c *cli) sayProduct(p api.Product, brake api.Brake) {
 	if !p.Protected && p.ProtectedWhy != "" {
 		c.say(p.Name+": ", "not protected: "+p.ProtectedWhy)
 	}
-	if p.NoFailover != "" && !strings.HasPrefix(p.Verdict.Rule, "master-") {
+	if p.NoFailover != "" && !p.Verdict.Row().AboutMaster {
 		c.say(p.Name+": ", "no failover would be possible now: "+p.NoFailover)
 	}
 	if p.Versions != "" {

@@ -89,7 +89,7 @@ func TestAFailoverThatWouldLoseWritesNamesWhomItWaitsFor(t *testing.T) {
 func TestExplainHasTheCommandThatOverrides(t *testing.T) {
 	_, url := lost(t)
 	e := into[api.Explanation](t, "GET", url+"/v1/products/shop/explain", "")
-	assert.Equal(t, "master-dead-no-target", e.Verdict.Rule)
+	assert.EqualValues(t, "master-dead-no-target", e.Verdict.Rule)
 	assert.Equal(t, "failoverd failover shop --accept-data-loss", e.Override)
 	require.NotNil(t, e.Loss)
 	assert.Equal(t, []string{"db2"}, e.Ackers)
@@ -120,7 +120,7 @@ func TestAFailoverThatDropsMoreThanMaxLossAsks(t *testing.T) {
 	}
 	b.See("shop", views...)
 	e := into[api.Explanation](t, "GET", url+"/v1/products/shop/explain", "")
-	assert.Equal(t, "master-dead-far-behind", e.Verdict.Rule)
+	assert.EqualValues(t, "master-dead-far-behind", e.Verdict.Rule)
 	assert.Equal(t, "failoverd failover shop --accept-data-loss", e.Override)
 	refused := refusal(t, "POST", url+"/v1/products/shop/failover", `{"reason":"x"}`, http.StatusConflict)
 	assert.Contains(t, said(refused), "lacks what db1 committed in its last 1h0m0s")

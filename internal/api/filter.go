@@ -63,7 +63,7 @@ func (f Filter) fits(p Product) bool {
 
 // Words are what a product is found by.
 func (p Product) Words() []string {
-	words := []string{p.Name, string(p.Mode), p.Verdict.Rule}
+	words := []string{p.Name, string(p.Mode), string(p.Verdict.Rule)}
 	for _, s := range p.Servers {
 		words = append(words, s.Name, s.Host, s.Zone)
 	}

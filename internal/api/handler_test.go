@@ -83,7 +83,7 @@ func TestStatusHasEverythingOnOnePage(t *testing.T) {
 	assert.Equal(t, api.Head{StoredVersion: 7, StoreError: "bucket is away", Stores: append([]api.ConfigStore{first}, b.Further...)}, s.Head)
 	require.Len(t, s.Products, 1)
 	p := s.Products[0]
-	assert.Equal(t, "healthy", p.Verdict.Rule)
+	assert.EqualValues(t, "healthy", p.Verdict.Rule)
 	assert.True(t, p.Protected, p.ProtectedWhy)
 	require.Len(t, p.Servers, 4)
 	assert.Nil(t, p.Servers[0].Lag, "the master has no lag")
@@ -123,7 +123,7 @@ func TestExplainShowsThePlanThatWouldBeMade(t *testing.T) {
 	b.Must(journal.Command{Actor: "alice", Mode: &journal.SetMode{Product: "shop", Mode: topology.Observe}})
 	b.See("shop", apitest.DeadMasterViews("shop")...)
 	e := into[api.Explanation](t, "GET", url+"/v1/products/shop/explain", "")
-	assert.Equal(t, "master-dead", e.Verdict.Rule)
+	assert.EqualValues(t, "master-dead", e.Verdict.Rule)
 	assert.False(t, e.MayAct)
 	assert.Contains(t, e.Why, "failoverd mode shop auto")
 	assert.Len(t, e.Fits, len(topology.Rules))

@@ -137,7 +137,7 @@ func collectProduct(set func(*prometheus.Desc, float64, ...string), p Product) {
 	}
 	if p.Verdict.Rule != "" {
 		for _, rule := range topology.Rules {
-			set(metricRule, one(rule.Name == p.Verdict.Rule), p.Name, rule.Name)
+			set(metricRule, one(rule.Name == p.Verdict.Rule), p.Name, string(rule.Name))
 		}
 	}
 	for _, s := range p.Servers {

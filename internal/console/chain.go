@@ -11,9 +11,9 @@ import (
 // Verdict names the rule that fits a chain, and the server that it is about.
 func Verdict(v topology.Verdict) string {
 	if v.Server == "" {
-		return v.Rule
+		return string(v.Rule)
 	}
-	return v.Rule + " " + v.Server
+	return string(v.Rule) + " " + v.Server
 }
 
 // VerdictStyle is good when nothing is to be done, and bad when the chain lost something.

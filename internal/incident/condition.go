@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
@@ -94,7 +93,7 @@ func ofChain(p journal.Product, seen Chain) []condition {
 	}
 	told := map[string]bool{}
 	for _, v := range append([]topology.Verdict{seen.Verdict}, seen.Also...) {
-		about := v.Rule
+		about := string(v.Rule)
 		if v.Server != "" {
 			about += "/" + v.Server
 		}
@@ -130,13 +129,12 @@ func needsAPerson(chain topology.Chain, v topology.Verdict) bool {
 
 // stopsWrites says whether a verdict is about the master or its commits. Of the others, somebody may read in the morning.
 func stopsWrites(v topology.Verdict) bool {
-	return strings.HasPrefix(v.Rule, "master-") || strings.HasPrefix(v.Rule, "commits-") || v.Rule == "acker-behind"
+	return v.Row().Severity == topology.Critical
 }
 
 // due says that the master is dead, and that a failover is due or waits for something.
 func due(v topology.Verdict) bool {
-	return v.Action == topology.Failover ||
-		slices.Contains([]string{"master-missing-data", "master-dead-no-target", "master-dead-far-behind", "master-held-down"}, v.Rule)
+	return v.Action == topology.Failover || v.Row().BlocksFailover != ""
 }
 
 // certain says whether a verdict shows how the master is.

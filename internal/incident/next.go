@@ -108,7 +108,7 @@ func (f *Follow) begin(c condition, at time.Time, with journal.News) []journal.N
 func (f *Follow) ofEntry(s *journal.State, e journal.Entry) []journal.News {
 	missed := e.Result == journal.ResultSkipped && e.What == string(promote.Switchover) // it was scheduled
 	if e.Result == journal.ResultSkipped && !missed {
-		c := condition{about: e.Product + "/skipped/" + e.Rule, kind: Skipped, product: e.Product, message: skipped(e)}
+		c := condition{about: e.Product + "/skipped/" + string(e.Rule), kind: Skipped, product: e.Product, message: skipped(e)}
 		if open(s, c.about) != nil {
 			return nil
 		}

@@ -57,8 +57,8 @@ func (s *story) do(c journal.Command) {
 
 // see sets the verdict that the leader has from now on.
 func (s *story) see(rule, server string, also ...topology.Verdict) {
-	v := ruleOf(topology.Verdict{Rule: rule})
-	s.seen.Leader, s.seen.Chains = "w1", map[string]Chain{"shop": {Verdict: topology.Verdict{Rule: rule, Action: v.Action, Server: server, Why: server + " is as the test says"}, Also: also}}
+	v := ruleOf(topology.Verdict{Rule: topology.RuleName(rule)})
+	s.seen.Leader, s.seen.Chains = "w1", map[string]Chain{"shop": {Verdict: topology.Verdict{Rule: topology.RuleName(rule), Action: v.Action, Server: server, Why: server + " is as the test says"}, Also: also}}
 }
 
 // passes lets time go by, in which the leader looks every five seconds.
@@ -140,7 +140,7 @@ func (s *story) giveUp(why string) {
 
 func (s *story) skip(rule, because string) {
 	s.Helper()
-	s.do(journal.Command{Actor: "failoverd", Skipped: &journal.Skipped{Product: "shop", Action: topology.Failover, Rule: rule, Why: "db1 is refused for 3 of 3 watchers", Because: because}})
+	s.do(journal.Command{Actor: "failoverd", Skipped: &journal.Skipped{Product: "shop", Action: topology.Failover, Rule: topology.RuleName(rule), Why: "db1 is refused for 3 of 3 watchers", Because: because}})
 }
 
 // standing plays a plan that gives a server another standing.

@@ -76,7 +76,7 @@ func (s *State) Braked(plan promote.Plan, now time.Time) error {
 // braked is Braked for a number that the caller gives. The journal itself knows no brakeMost, which watchers of the first
 // releases lack: all must come to the same state.
 func (s *State) braked(plan promote.Plan, now time.Time, most int) error {
-	if plan.Kind != promote.Failover || plan.Rule == "operator" {
+	if plan.Kind != promote.Failover || plan.Rule == topology.RuleOperator {
 		return nil
 	}
 	switch s.BrakeAt(now) {
@@ -126,9 +126,9 @@ func (s *State) skipped(index uint64, c Command) error {
 
 // Skipped is a recovery that was due and not done.
 type Skipped struct {
-	Product string          `json:"product"`
-	Action  topology.Action `json:"action"`
-	Rule    string          `json:"rule"`
-	Why     string          `json:"why"`     // why it was due
-	Because string          `json:"because"` // why it was not done
+	Product string            `json:"product"`
+	Action  topology.Action   `json:"action"`
+	Rule    topology.RuleName `json:"rule"`
+	Why     string            `json:"why"`     // why it was due
+	Because string            `json:"because"` // why it was not done
 }

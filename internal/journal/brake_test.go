@@ -41,7 +41,7 @@ func (f *fleet) command(c Command) error {
 func (f *fleet) fail(i int, rule string) error {
 	p := f.Products[fleetName(i)]
 	plan := failover(p.Chain)
-	plan.Product, plan.Rule, plan.Epoch = p.Chain.Product, rule, p.Chain.Epoch+1
+	plan.Product, plan.Rule, plan.Epoch = p.Chain.Product, topology.RuleName(rule), p.Chain.Epoch+1
 	plan.After.Product, plan.After.Epoch, plan.After.Last.Epoch = p.Chain.Product, plan.Epoch, plan.Epoch
 	return f.command(Command{Actor: "failoverd", Accept: plan})
 }

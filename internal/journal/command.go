@@ -41,6 +41,7 @@ type Command struct {
 	News      *News         `json:"news,omitempty"`
 	Moved     *Moved        `json:"moved,omitempty"`
 	Schedule  *Schedule     `json:"schedule,omitempty"`
+	Found     *Found        `json:"found,omitempty"`
 }
 
 // Inventory replaces the inventories of the products it names, and removes those in Remove.
@@ -186,6 +187,8 @@ func (c Command) About() string {
 		return c.Moved.Product
 	case c.Schedule != nil:
 		return c.Schedule.Product
+	case c.Found != nil:
+		return c.Found.Product
 	}
 	return ""
 }
@@ -193,7 +196,8 @@ func (c Command) About() string {
 // Notes says that the command notes what was seen or done, and that no server changes
 // for it or has changed since the command before.
 func (c Command) Notes() bool {
-	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.Copies != nil || c.Stale != nil || c.Visit != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil
+	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.Copies != nil || c.Stale != nil || c.Visit != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
+		c.Found != nil
 }
 
 // Do is Apply for a decoded command.
@@ -239,6 +243,8 @@ func (s *State) Do(index uint64, c Command) error {
 		return s.moved(index, c)
 	case c.Schedule != nil:
 		return s.schedule(index, c)
+	case c.Found != nil:
+		return s.found(index, c)
 	}
 	return fmt.Errorf("journal entry %d is of a kind that this version of failoverd does not know: upgrade this watcher", index)
 }

@@ -88,7 +88,7 @@ func merge(chain, wanted topology.Chain) (topology.Chain, error) {
 				server.Seat = known.Seat
 			}
 			server.Standing, server.Why, server.Until, server.UUID = known.Standing, known.Why, known.Until, known.UUID
-			server.Doubt, server.CloneMark, server.Harmless, server.Real = known.Doubt, known.CloneMark, known.Harmless, known.Real
+			server = server.WithFindingsOf(known)
 		}
 		out.Servers = append(out.Servers, server)
 	}

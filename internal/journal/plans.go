@@ -204,7 +204,7 @@ func (p *Product) seat(servers []topology.Server) {
 	servers = slices.Clone(servers)
 	for i, s := range servers {
 		if now, known := p.Chain.Server(s.Name); known {
-			servers[i].Doubt, servers[i].Harmless, servers[i].Real, servers[i].CloneMark = now.Doubt, now.Harmless, now.Real, now.CloneMark
+			servers[i] = s.WithFindingsOf(now)
 		}
 	}
 	p.Chain.Servers = servers

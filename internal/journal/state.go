@@ -66,7 +66,7 @@ type Entry struct {
 	Result  Result `json:"result,omitempty"`
 	Outcome string `json:"outcome,omitempty"`
 	// Rule is the verdict that asked for a recovery which was not done.
-	Rule string `json:"rule,omitempty"`
+	Rule topology.RuleName `json:"rule,omitempty"`
 	// GaveWay says that the plan was given up for something else, though nothing had failed.
 	GaveWay bool   `json:"gaveWay,omitempty"`
 	Actor   string `json:"actor"`

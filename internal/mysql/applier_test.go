@@ -76,7 +76,7 @@ func TestAnApplierWithHalfATransactionHoldsNothingUp(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, w.A.Server().SetSuperReadOnly(ctx, true))
 		start := time.Now()
-		require.Eventually(t, func() bool { return w.B.Server().Follow(ctx, w.A.Place()) == nil }, time.Minute, 10*time.Millisecond)
+		require.Eventually(t, func() bool { return w.B.Server().Follow(ctx, w.A.Place(), topology.LinkTLS{}) == nil }, time.Minute, 10*time.Millisecond)
 		t.Logf("it followed after %s", time.Since(start))
 		master, err := w.A.Server().Look(ctx)
 		require.NoError(t, err)
@@ -97,7 +97,7 @@ func TestAnApplierWithHalfATransactionHoldsNothingUp(t *testing.T) {
 		halved(t, w)
 		require.NoError(t, w.B.Server().StartReceiver(ctx))
 		require.NoError(t, w.B.Server().StopReceiver(ctx))
-		require.NoError(t, w.B.Server().Follow(ctx, w.A.Place()))
+		require.NoError(t, w.B.Server().Follow(ctx, w.A.Place(), topology.LinkTLS{}))
 	})
 	t.Run("no source", func(t *testing.T) {
 		w, ctx := world(t), t.Context()

@@ -112,7 +112,7 @@ func TestCloneReplacesAnErrantServer(t *testing.T) {
 	assert.False(t, b.Visible("errant"))
 
 	// From a replica as the donor comes its link, too.
-	require.NoError(t, b.server.Follow(ctx, a.Place()))
+	require.NoError(t, b.server.Follow(ctx, a.Place(), topology.LinkTLS{}))
 	require.NoError(t, b.mysqld.AwaitReplicating(ctx))
 	c := &realNode{t: t, mysqld: realServers.Started().Server("c"), server: control(t, realServers.Started().Server("c"))}
 	require.Eventually(t, func() bool { // its source, which is gone, may have left it half a transaction
@@ -131,7 +131,7 @@ func TestCloneReplacesAnErrantServer(t *testing.T) {
 	require.NotNil(t, facts.Link)
 	assert.Equal(t, a.Place().Addr(), facts.Link.SourceAddr, "it goes on as the donor did")
 	assert.True(t, facts.SuperReadOnly)
-	require.NoError(t, c.server.Follow(ctx, b.Place()))
+	require.NoError(t, c.server.Follow(ctx, b.Place(), topology.LinkTLS{}))
 	require.NoError(t, c.mysqld.AwaitReplicating(ctx))
 }
 

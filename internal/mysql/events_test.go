@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/sqltext"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -116,7 +117,7 @@ func TestEventsMoveWithTheMaster(t *testing.T) {
 		node := map[string]*realNode{"a": w.A.(*realNode), "c": w.C.(*realNode)}[n]
 		if n == "a" {
 			require.NoError(t, node.Server().SetSourceSemiSync(ctx, 0))
-			require.NoError(t, node.Server().Follow(ctx, w.B.Place()))
+			require.NoError(t, node.Server().Follow(ctx, w.B.Place(), topology.LinkTLS{}))
 		}
 		require.NoError(t, node.Server().WaitExecuted(ctx, promoted.Executed, time.Minute))
 		facts, err := node.Server().Look(ctx)

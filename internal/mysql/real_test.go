@@ -132,8 +132,8 @@ func world(t *testing.T) servertest.World {
 	a, b, cc := nodes[0], nodes[1], nodes[2]
 	ctx := t.Context()
 	require.NoError(t, b.server.SetReplicaSemiSync(ctx, true))
-	require.NoError(t, b.server.Follow(ctx, a.Place()))
-	require.NoError(t, cc.server.Follow(ctx, b.Place()))
+	require.NoError(t, b.server.Follow(ctx, a.Place(), topology.LinkTLS{}))
+	require.NoError(t, cc.server.Follow(ctx, b.Place(), topology.LinkTLS{}))
 	require.NoError(t, b.mysqld.AwaitReplicating(ctx))
 	require.NoError(t, cc.mysqld.AwaitReplicating(ctx))
 	require.NoError(t, a.server.SetSourceSemiSync(ctx, 1))

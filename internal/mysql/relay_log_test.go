@@ -33,7 +33,7 @@ func TestRelayLogRecoveryLosesAcknowledgedWrites(t *testing.T) {
 	})
 	require.NoError(t, c.Restart(ctx))
 	require.NoError(t, w.C.Server().SetReplicaSemiSync(ctx, true))
-	require.NoError(t, w.C.Server().Follow(ctx, w.A.Place()))
+	require.NoError(t, w.C.Server().Follow(ctx, w.A.Place(), topology.LinkTLS{}))
 	require.NoError(t, w.A.Server().SetSourceSemiSync(ctx, 2))
 	require.Eventually(t, func() bool {
 		facts, err := w.A.Server().Look(ctx)
@@ -160,7 +160,7 @@ func TestARelayLogThatCannotBeReadIsFetchedAgain(t *testing.T) {
 	assert.False(t, w.B.Visible(fmt.Sprint(writes-1)))
 
 	require.NoError(t, w.B.Server().DropRelayLog(ctx))
-	require.NoError(t, w.B.Server().Follow(ctx, w.A.Place()))
+	require.NoError(t, w.B.Server().Follow(ctx, w.A.Place(), topology.LinkTLS{}))
 	require.Eventually(t, func() bool { return w.B.Visible(fmt.Sprint(writes - 1)) }, time.Minute, 10*time.Millisecond)
 	facts, err = w.B.Server().Look(ctx)
 	require.NoError(t, err)

@@ -125,7 +125,7 @@ func (s *Server) StartApplier(ctx context.Context) error {
 // so the receiver is stopped first and the applier given a second to execute what
 // is left. When that is not enough ErrNotYet is returned, with the link and its
 // relay log still there and the receiver stopped, so that a repetition succeeds.
-func (s *Server) Follow(ctx context.Context, source topology.Server) error {
+func (s *Server) Follow(ctx context.Context, source topology.Server, _ topology.LinkTLS) error {
 	op := "follow " + source.Name
 	account := s.cfg.Replication.Account
 	if account.User == "" {

@@ -66,7 +66,7 @@ func TestSessionsRelyOnNoGlobalValue(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, master.Burn(ctx, set))
 	require.NoError(t, master.Nudge(ctx))
-	require.NoError(t, replica.Follow(ctx, place(a)))
+	require.NoError(t, replica.Follow(ctx, place(a), topology.LinkTLS{}))
 	require.NoError(t, master.SetSuperReadOnly(ctx, true))
 	require.NoError(t, replica.KillOlderSessions(ctx))
 	assert.Never(t, func() bool {

@@ -50,7 +50,7 @@ func TestServersWithTheirOwnCertificatesAreReached(t *testing.T) {
 		Replication: Replication{Account: with.Replication.Account, CA: ca, AnyHost: true}})
 	require.NoError(t, err)
 	defer server.Close()
-	require.NoError(t, server.Follow(ctx, place(a)))
+	require.NoError(t, server.Follow(ctx, place(a), topology.LinkTLS{}))
 	require.NoError(t, b.AwaitReplicating(ctx))
 }
 

@@ -113,7 +113,7 @@ func TestADelayStaysWithItsServerAndNotWithACopyOfIt(t *testing.T) {
 	}
 	delay := func(source *realNode) string {
 		t.Helper()
-		require.Eventually(t, func() bool { return c.server.Follow(ctx, source.Place()) == nil }, 20*time.Second, 100*time.Millisecond)
+		require.Eventually(t, func() bool { return c.server.Follow(ctx, source.Place(), topology.LinkTLS{}) == nil }, 20*time.Second, 100*time.Millisecond)
 		facts, err := c.server.Look(ctx)
 		require.NoError(t, err)
 		return facts.Link.Delay.String()

@@ -68,7 +68,7 @@ func (j judgement) Rest() string {
 }
 
 // titles are for rules whose names say too little to people.
-var titles = map[string]string{
+var titles = map[topology.RuleName]string{
 	"master-dead-no-target":  "master dead, nobody can be promoted",
 	"master-missing-data":    "master dead, writes are missing",
 	"master-dead-far-behind": "master dead, the others are far behind",
@@ -78,7 +78,7 @@ var titles = map[string]string{
 // judge says how much a product needs a person, and why.
 func judge(p api.Product, brake api.Brake) judgement {
 	v := p.Verdict
-	j := judgement{Level: healthy, Title: cmp.Or(titles[v.Rule], strings.ReplaceAll(v.Rule, "-", " ")), What: v.Why, Do: v.Advice(p.Name)}
+	j := judgement{Level: healthy, Title: cmp.Or(titles[v.Rule], strings.ReplaceAll(string(v.Rule), "-", " ")), What: v.Why, Do: v.Advice(p.Name)}
 	held := brake.Holds && v.Action == topology.Failover && p.Open == nil && p.Pause == nil && p.Mode == topology.Auto
 	switch {
 	case p.Open != nil:

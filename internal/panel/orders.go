@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -206,7 +205,7 @@ func againstFailover(p product) string {
 		return fmt.Sprintf("A %s is past its point of no return.", planTitle(p.Open.Plan))
 	case p.Open != nil && p.Open.Plan.Kind.Promotes() && p.Level == acting:
 		return fmt.Sprintf("A %s is under way.", planTitle(p.Open.Plan))
-	case open && p.Verdict.Action != topology.Failover && !strings.HasPrefix(p.Verdict.Rule, "master-") && p.Verdict.Rule != "commits-hanging":
+	case open && p.Verdict.Action != topology.Failover && !p.Verdict.Row().AboutMaster:
 		return fmt.Sprintf("Master %s takes writes: a switchover loses nothing and cuts off nobody.", master.Name)
 	}
 	return ""

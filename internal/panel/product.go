@@ -95,7 +95,7 @@ type why struct {
 }
 
 func whyOf(p product) why {
-	out := why{Address: productURL(p.Name, "explanation"), Rule: p.Verdict.Rule, Server: p.Verdict.Server, Mode: modeOf(p.Product)}
+	out := why{Address: productURL(p.Name, "explanation"), Rule: string(p.Verdict.Rule), Server: p.Verdict.Server, Mode: modeOf(p.Product)}
 	if p.Open != nil {
 		out.Plan = p.Open.Plan.ID
 	}

@@ -68,6 +68,7 @@ const (
 	Harmless         Goal = "harmless"
 	Applying         Goal = "applying"
 	Freed            Goal = "freed"
+	Killed           Goal = "killed"
 )
 
 // Step is one goal and the server that it is about. It is plain data.
@@ -140,10 +141,10 @@ type Plan struct {
 	Kind    Kind   `json:"kind"`
 	// Epoch is the epoch the chain has when the plan is done: the next one for a
 	// promotion, the present one for anything else.
-	Epoch uint64 `json:"epoch"`
-	Rule  string `json:"rule,omitempty"` // the rule that asked for it
-	Why   string `json:"why"`
-	Actor string `json:"actor"` // failoverd, or the person's name
+	Epoch uint64            `json:"epoch"`
+	Rule  topology.RuleName `json:"rule,omitempty"` // the rule that asked for it
+	Why   string            `json:"why"`
+	Actor string            `json:"actor"` // failoverd, or the person's name
 	// Via is the way by which a person asked: panel, cli or api.
 	Via string `json:"via,omitempty"`
 	// Scheduled says that this is the switchover which the journal kept until its time.

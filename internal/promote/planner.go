@@ -84,15 +84,15 @@ func planProtect(p *topology.Assessment, v topology.Verdict) Plan {
 
 func planMend(p *topology.Assessment, v topology.Verdict) Plan {
 	switch {
-	case v.Rule == "server-stray":
+	case v.Rule == topology.RuleServerStray:
 		return Plan{Kind: Mend, Steps: []Step{{Goal: Harmless, Server: v.Server}}}
-	case v.Rule == "gtids-harmless":
+	case v.Rule == topology.RuleGTIDsHarmless:
 		return Plan{Kind: Mend, Steps: []Step{{Goal: Burned, Server: v.Server, Floor: p.Chain.Harmless()}}}
-	case v.Rule == "gtids-reusable":
+	case v.Rule == topology.RuleGTIDsReusable:
 		return planBurn(p, v.Server)
-	case v.Rule == "applier-stopped":
+	case v.Rule == topology.RuleApplierStopped:
 		return Plan{Kind: Mend, Steps: []Step{{Goal: Applying, Server: v.Server}}}
-	case v.Rule == "events-asleep":
+	case v.Rule == topology.RuleEventsAsleep:
 		return Plan{Kind: Mend, Steps: []Step{{Goal: Awake, Server: v.Server, Others: p.Chain.DisabledEvents}}}
 	case v.Server == p.Chain.Master():
 		return Plan{Kind: Mend, Steps: []Step{{Goal: Detached, Server: v.Server}}}
@@ -130,8 +130,12 @@ func planQuarantine(p *topology.Assessment, v topology.Verdict) Plan {
 	return plan
 }
 
-func planFence(_ *topology.Assessment, v topology.Verdict) Plan {
-	return Plan{Kind: Fence, Steps: []Step{{Goal: Fenced, Server: v.Server}}}
+func planFence(p *topology.Assessment, v topology.Verdict) Plan {
+	step := Step{Goal: Fenced, Server: v.Server}
+	if facts, _ := p.Facts(v.Server); facts != nil && facts.Open() && facts.Source.Enabled && p.Killable(v.Server) { // commits may wait there
+		step.Goal = Killed
+	}
+	return Plan{Kind: Fence, Steps: []Step{step}}
 }
 
 func planPublish(*topology.Assessment, topology.Verdict) Plan {

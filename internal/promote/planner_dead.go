@@ -55,5 +55,5 @@ func ForDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 		// The last step, for with it a failover may be possible that ends this plan.
 		steps = append(steps, Step{Goal: Ackers, Others: left, Need: need})
 	}
-	return &Plan{Product: chain.Product, Kind: Maintain, Epoch: chain.Epoch, Rule: "operator", Why: why, Actor: actor, Target: name, Steps: steps, Commit: len(steps)}, nil
+	return &Plan{Product: chain.Product, Kind: Maintain, Epoch: chain.Epoch, Rule: topology.RuleOperator, Why: why, Actor: actor, Target: name, Steps: steps, Commit: len(steps)}, nil
 }

@@ -21,7 +21,7 @@ func missed(c topology.Case, name string, since time.Duration) {
 
 func TestForDeadLetsTheFailoverGoOn(t *testing.T) {
 	c := cases(t)["master-dead-no-target/an-acker-is-silent"]
-	require.Equal(t, "master-dead-no-target", topology.Judge(c).Rule)
+	require.EqualValues(t, "master-dead-no-target", topology.Judge(c).Rule)
 	_, err := ForDead(c, "d", "ann", "board burnt")
 	require.ErrorContains(t, err, "lost together with master a", "its word may be the only one")
 
@@ -30,7 +30,7 @@ func TestForDeadLetsTheFailoverGoOn(t *testing.T) {
 	require.NoError(t, err)
 	golden(t, "operator/dead", asText(plan))
 	c.Chain.Ackers, c.Chain.Acks = plan.Steps[len(plan.Steps)-1].Others, plan.Steps[len(plan.Steps)-1].Need
-	assert.Equal(t, "master-dead", topology.Judge(c).Rule)
+	assert.EqualValues(t, "master-dead", topology.Judge(c).Rule)
 }
 
 func TestForDeadRefuses(t *testing.T) {

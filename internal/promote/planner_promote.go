@@ -10,9 +10,14 @@ import (
 
 // planFailover is revoke, drain, feed, open (docs/design.md, rule 3): only what
 // data depends on stands before the publish, the rewiring comes after.
-func planFailover(p *topology.Assessment, _ topology.Verdict) Plan {
+func planFailover(p *topology.Assessment, v topology.Verdict) Plan {
 	target, _ := p.Target()
-	return failover(p, target)
+	plan := failover(p, target)
+	if v.Rule == topology.RuleMasterFrozen {
+		plan.Steps = slices.Insert(plan.Steps, 0, Step{Goal: Killed, Server: plan.From})
+		plan.Commit++
+	}
+	return plan
 }
 
 func failover(p *topology.Assessment, target string) Plan {
@@ -126,7 +131,7 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 		}
 		plan = lossy(p, target)
 	}
-	plan.Product, plan.Rule, plan.Why, plan.Actor = chain.Product, "operator", reason+stranded(p, target), actor
+	plan.Product, plan.Rule, plan.Why, plan.Actor = chain.Product, topology.RuleOperator, reason+stranded(p, target), actor
 	plan.Seen = witnesses(c)
 	return &plan, nil
 }
@@ -311,7 +316,7 @@ func ForSwitchover(c topology.Case, to, actor, reason string) (*Plan, error) {
 	after := chain.Promoted(target.Name, topology.In, "")
 	after.Last = &topology.Promotion{Epoch: after.Epoch, Kind: string(Switchover), From: old, To: target.Name}
 	plan := opening(p, Plan{
-		Product: chain.Product, Kind: Switchover, Rule: "operator", Why: reason + stranded(p, target.Name), Actor: actor, From: old, Target: target.Name,
+		Product: chain.Product, Kind: Switchover, Rule: topology.RuleOperator, Why: reason + stranded(p, target.Name), Actor: actor, From: old, Target: target.Name,
 		Steps: []Step{
 			{Goal: CaughtUp, Server: target.Name, Source: old},
 			{Goal: Closed, Server: old, Source: target.Name},

@@ -51,7 +51,7 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 		}
 		plan.Steps = slices.Concat(steps, plan.Steps)
 	}
-	plan.Product, plan.Epoch, plan.Rule, plan.Why, plan.Actor, plan.Commit, plan.Loss = chain.Product, chain.Epoch, "operator", reason, actor, len(plan.Steps), loss
+	plan.Product, plan.Epoch, plan.Rule, plan.Why, plan.Actor, plan.Commit, plan.Loss = chain.Product, chain.Epoch, topology.RuleOperator, reason, actor, len(plan.Steps), loss
 	return &plan, nil
 }
 
@@ -135,6 +135,6 @@ func ForRestored(c topology.Case, name, snapshot, was, actor, reason string) (*P
 	case facts.Executed.Empty():
 		return nil, Refusal{[]string{fmt.Sprintf("%s holds no transaction: it is not restored", name)}}
 	}
-	return &Plan{Kind: Maintain, Product: chain.Product, Epoch: chain.Epoch, Rule: "operator", Why: reason, Actor: actor, Target: name, Commit: 1,
+	return &Plan{Kind: Maintain, Product: chain.Product, Epoch: chain.Epoch, Rule: topology.RuleOperator, Why: reason, Actor: actor, Target: name, Commit: 1,
 		Steps: []Step{{Goal: Standing, Server: name, Standing: topology.Out, Why: "was restored from snapshot " + snapshot}}}, nil
 }

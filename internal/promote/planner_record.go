@@ -7,7 +7,7 @@ import (
 )
 
 // moved is the rule of the plan that opens no server, because a person already did.
-const moved = "master-moved"
+const moved = topology.RuleMasterMoved
 
 // planRecord records a change of master that a person made: the server that all others follow is the master of a new
 // epoch. No step revokes, drains or feeds, because that server takes writes already. The next acker is armed first, so

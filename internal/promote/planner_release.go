@@ -82,7 +82,7 @@ func releasePlan(chain topology.Chain, steps []Step, what, actor string) *Plan {
 	if len(steps) == 0 {
 		return nil
 	}
-	return &Plan{Product: chain.Product, Kind: Release, Epoch: chain.Epoch, Rule: "operator", Actor: actor,
+	return &Plan{Product: chain.Product, Kind: Release, Epoch: chain.Epoch, Rule: topology.RuleOperator, Actor: actor,
 		Why: "removal of " + what + " from the inventory", Steps: steps, Commit: len(steps)}
 }
 

@@ -14,7 +14,7 @@ import (
 // first. Ackers that do not answer and are not proven dead stay in the set.
 func planReform(p *topology.Assessment, v topology.Verdict) Plan {
 	change := p.AckerChange(v.Rule)
-	if v.Rule == "logins-blocked" {
+	if v.Rule == topology.RuleLoginsBlocked {
 		return planFreed(p, change)
 	}
 	return Plan{Kind: Reform, Target: v.Server, Steps: reform(p, change)}
@@ -108,7 +108,7 @@ func ForRaise(c topology.Case, name, actor, reason string) (*Plan, error) {
 		return nil, Refusal{[]string{fmt.Sprintf("master %s does not answer (%s)", chain.Master(), p.Contacts(chain.Master()))}}
 	}
 	plan := raise(p, name)
-	plan.Product, plan.Epoch, plan.Rule, plan.Why, plan.Actor, plan.Commit = chain.Product, chain.Epoch, "operator", reason, actor, len(plan.Steps)
+	plan.Product, plan.Epoch, plan.Rule, plan.Why, plan.Actor, plan.Commit = chain.Product, chain.Epoch, topology.RuleOperator, reason, actor, len(plan.Steps)
 	return &plan, nil
 }
 
@@ -172,7 +172,7 @@ func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time
 		return nil, err
 	}
 	steps = append(steps, Step{Goal: Published})
-	return &Plan{Product: chain.Product, Kind: Maintain, Epoch: chain.Epoch, Rule: "operator", Why: why, Actor: actor, Target: name, Steps: steps, Commit: len(steps)}, nil
+	return &Plan{Product: chain.Product, Kind: Maintain, Epoch: chain.Epoch, Rule: topology.RuleOperator, Why: why, Actor: actor, Target: name, Steps: steps, Commit: len(steps)}, nil
 }
 
 // leave are the steps with which a server leaves rotation; out is the last that is about it. Another acker replaces it
@@ -223,6 +223,6 @@ func ForReturn(c topology.Case, name, actor, reason string) (*Plan, error) {
 		return nil, Refusal{[]string{fmt.Sprintf("%s is not in maintenance, it is %s", name, server.Standing)}}
 	}
 	plan := planReturn(name)
-	plan.Product, plan.Epoch, plan.Rule, plan.Why, plan.Actor, plan.Commit = chain.Product, chain.Epoch, "operator", reason, actor, len(plan.Steps)
+	plan.Product, plan.Epoch, plan.Rule, plan.Why, plan.Actor, plan.Commit = chain.Product, chain.Epoch, topology.RuleOperator, reason, actor, len(plan.Steps)
 	return &plan, nil
 }

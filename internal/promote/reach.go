@@ -80,6 +80,7 @@ func init() { // not a literal, because reach functions refer to the table's use
 		{Harmless, "It is known whether what the server holds and its chain does not changed rows or definitions: it was read from the binary log.", harmless},
 		{Awake, "The scheduled events that came to the master by replication run there.", awake},
 		{Applying, "The server's applier runs, or was started and did not stop again at once. A relay log that it cannot read is fetched again while others hold what is in it.", applying},
+		{Killed, "The server's guard has killed mysqld. In a fence, a server that is not certainly killed is fenced by SQL.", killed},
 		{Freed, "No statement that waits for an acknowledgement keeps others from logging in at the server; if one did, clients were cut off, and the server is closed.", freed},
 	}
 }

@@ -247,7 +247,7 @@ func feed(ctx context.Context, s stepContext, target Server, name string, only b
 		}
 	}
 	if ours.Link == nil || ours.Link.SourceAddr != info.Addr() || ours.Link.IO != topology.On {
-		if err := target.Follow(ctx, info); err != nil {
+		if err := target.Follow(ctx, info, s.chain.TLSFor(s.step.Server)); err != nil {
 			return "", err
 		}
 	}

@@ -66,7 +66,7 @@ func following(ctx context.Context, s stepContext) (string, error) {
 			return "", err
 		}
 	}
-	return note, server.Follow(ctx, source)
+	return note, server.Follow(ctx, source, s.chain.TLSFor(s.step.Server))
 }
 
 // endLink stops what the server received so far and drains it before its proof: until

@@ -18,7 +18,7 @@ func (h *held) SetReplicaSemiSync(_ context.Context, on bool) error {
 	return nil
 }
 
-func (h *held) Follow(_ context.Context, source topology.Server) error {
+func (h *held) Follow(_ context.Context, source topology.Server, _ topology.LinkTLS) error {
 	h.facts.Link = &topology.Link{SourceAddr: source.Addr()}
 	return nil
 }
@@ -121,7 +121,7 @@ func (h *hasty) SetSourceSemiSync(context.Context, int) error {
 	return nil
 }
 
-func (h *hasty) Follow(context.Context, topology.Server) error { return nil }
+func (h *hasty) Follow(context.Context, topology.Server, topology.LinkTLS) error { return nil }
 
 // TestAnOldMastersClientsAreCutOffBeforeItsCommitsAreLetGo: it thawed with a closing that had
 // waited, and looks closed.

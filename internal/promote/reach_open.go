@@ -46,7 +46,7 @@ func attach(ctx context.Context, s stepContext, server Server, facts topology.Fa
 	if err := server.SetReplicaSemiSync(ctx, true); err != nil {
 		return "", err
 	}
-	return "follows " + source.Name + " although it is quarantined", server.Follow(ctx, source)
+	return "follows " + source.Name + " although it is quarantined", server.Follow(ctx, source, s.chain.TLSFor(s.step.Server))
 }
 
 // released lets go the commits that the present ackers had received before they

@@ -21,7 +21,7 @@ func (s *torn) Look(context.Context) (topology.Facts, error) { return s.facts, n
 func (s *torn) StartApplier(context.Context) error           { return nil }
 func (s *torn) StartReceiver(context.Context) error          { return nil }
 func (s *torn) StopReceiver(context.Context) error           { return nil }
-func (s *torn) Follow(context.Context, topology.Server) error {
+func (s *torn) Follow(context.Context, topology.Server, topology.LinkTLS) error {
 	s.facts.Link = &topology.Link{SQL: topology.On}
 	return nil
 }

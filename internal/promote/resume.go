@@ -74,7 +74,7 @@ func resumeSwitchover(c topology.Case, failed string) (Course, string) {
 	switch v := topology.Judge(c); {
 	case v.Action == topology.Failover:
 		return Abort, "the master is dead: " + v.Why
-	case v.Rule == "ackers-lost":
+	case v.Rule == topology.RuleAckersLost:
 		return Abort, v.Why
 	}
 	return GoOn, ""
@@ -89,7 +89,7 @@ func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) 
 	switch v := topology.Judge(c); {
 	case v.Action == topology.Failover:
 		return Abort, fmt.Sprintf("%s is out of reach: %s", open.Plan.From, v.Why)
-	case v.Action == topology.Record, v.Rule == "master-below-high-water":
+	case v.Action == topology.Record, v.Rule == topology.RuleMasterBelowHighWater:
 		return Abort, fmt.Sprintf("%s is not opened again: %s", open.Plan.From, v.Why)
 	}
 	return GoOn, ""
@@ -102,11 +102,13 @@ func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) 
 func resumeFailover(c topology.Case, open Progress, failed string) (Course, string) {
 	p, plan := c.Digest(), open.Plan
 	switch {
+	case plan.Steps[open.Next].Goal == Killed:
+		return Abort, fmt.Sprintf("%s is not known to be killed (%s): it is judged as a master without a guard", plan.From, failed)
 	case plan.Steps[open.Next].Goal == Fenced && p.Missed(plan.From):
 		return Abort, fmt.Sprintf("%s does not answer any more and was not fenced: it is judged as a dead master", plan.From)
-	case plan.Rule == "operator" && !p.Missed(plan.From) && p.Rests("target", plan.Target):
+	case plan.Rule == topology.RuleOperator && !p.Missed(plan.From) && p.Rests("target", plan.Target):
 		return Abort, fmt.Sprintf("%s cannot be made ready (%s), and the old master %s is there: nothing was opened", plan.Target, failed, plan.From)
-	case plan.Rule == "operator" && p.Up(plan.Target):
+	case plan.Rule == topology.RuleOperator && p.Up(plan.Target):
 		return GoOn, ""
 	case better(p, plan):
 		target, _ := p.Target()
@@ -115,7 +117,7 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 		return Abort, fmt.Sprintf("%s does not answer any more, and nothing was opened", plan.Target)
 	case !p.Up(plan.From):
 		return GoOn, ""
-	case plan.Rule == "master-behind-acker" || plan.Rule == "master-hanging" || plan.Rule == "master-lost-data":
+	case plan.Rule == topology.RuleMasterBehindAcker || plan.Rule == topology.RuleMasterHanging || plan.Rule == topology.RuleMasterLostData:
 		if target, why := p.Target(); target == "" {
 			return Abort, "nothing was opened: " + why
 		}
@@ -177,7 +179,7 @@ func resumeOpened(c topology.Case, open Progress, failed string) (Course, string
 		c.Chain.Mode, c.Chain.Pause = topology.Auto, nil
 	}
 	v := topology.Judge(c)
-	if v.Action == topology.Failover || v.Rule == "master-dead-no-target" {
+	if v.Action == topology.Failover || v.Rule == topology.RuleMasterDeadNoTarget {
 		return Supersede, fmt.Sprintf("%s %s and is dead now: %s", open.Plan.Target, was, v.Why)
 	}
 	return GoOn, ""

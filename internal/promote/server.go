@@ -25,14 +25,14 @@ type Server interface {
 	// StopReceiver stops the IO thread; no error when there is no link.
 	StopReceiver(ctx context.Context) error
 	// StartReceiver starts the IO thread. The semi-sync replica flag takes effect here, and
-	// a heartbeat that comes too rarely to tell a silent source becomes a short one.
+	// a heartbeat that comes too rarely to tell a silent source becomes a short one. So is Link.Drift corrected.
 	StartReceiver(ctx context.Context) error
 	// StartApplier starts the SQL thread and leaves the IO thread alone.
 	StartApplier(ctx context.Context) error
 	// Follow points the server at source with GTID auto-position and starts both
 	// threads. It replaces an earlier link, and refuses with ErrNotYet while the
-	// relay log holds what is not executed; the receiver is then stopped.
-	Follow(ctx context.Context, source topology.Server) error
+	// relay log holds what is not executed; the receiver is then stopped. The link has at least the given TLS.
+	Follow(ctx context.Context, source topology.Server, tls topology.LinkTLS) error
 	// ForgetSource stops replication and removes the link (RESET REPLICA ALL). It
 	// refuses an undrained relay log as Follow does.
 	ForgetSource(ctx context.Context) error
@@ -106,6 +106,8 @@ type World interface {
 	// Publish makes the chain known to the outside. It returns when watchers can
 	// tell followers; the object store catches up by itself when it is away.
 	Publish(ctx context.Context, product string) error
+	// Kill has the guard on the server's host kill mysqld, within a few seconds. It returns nil only when that is certain.
+	Kill(ctx context.Context, s topology.Server, why string) error
 	// Pause waits, and returns early with an error when ctx ends.
 	Pause(ctx context.Context, d time.Duration) error
 	// Save keeps transactions of a server's binary log outside of it, in the

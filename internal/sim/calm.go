@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
 )
 
@@ -25,7 +26,7 @@ func (w *World) calm(x *simWatcher) bool {
 // restful says that nothing is left to do for failoverd, by the leader's own word.
 func restful(status watcher.Status) bool {
 	switch status.Verdict.Rule {
-	case "healthy", "server-missing", "server-quarantined", "durability-weak":
+	case topology.RuleHealthy, topology.RuleServerMissing, topology.RuleServerQuarantined, topology.RuleDurabilityWeak:
 		return status.Waiting == ""
 	}
 	return false

@@ -251,7 +251,7 @@ func (c *control) onLink(ctx context.Context, op string, do func(*link)) error {
 }
 
 // Follow implements promote.Server.
-func (c *control) Follow(ctx context.Context, source topology.Server) error {
+func (c *control) Follow(ctx context.Context, source topology.Server, _ topology.LinkTLS) error {
 	return c.whenDrained(ctx, "follow", func() { c.s.follow(c.w.byAddr(source.Addr())) })
 }
 

@@ -238,7 +238,7 @@ func (w *World) checkStanding() {
 				w.fail("%s came back into rotation with errant transactions: %v, master %v", info.Name, s.executed, master.logged)
 			}
 		}
-		if known && was != topology.Quarantined && info.Standing == topology.Quarantined && (p.Open == nil || p.Open.Plan.Rule != "server-left-behind") {
+		if known && was != topology.Quarantined && info.Standing == topology.Quarantined && (p.Open == nil || p.Open.Plan.Rule != topology.RuleServerLeftBehind) {
 			w.checkQuarantine(w.byName(info.Name), master)
 		}
 		w.oracle.standing[info.Name] = info.Standing

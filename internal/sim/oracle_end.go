@@ -20,7 +20,7 @@ func (w *World) atRest() (bool, string) {
 	status := x.controller.Status()
 	switch rule := status.Verdict.Rule; {
 	case restful(status):
-	case rule == "commits-stalled" && !w.canAcknowledge(): // a person is asked
+	case rule == topology.RuleCommitsStalled && !w.canAcknowledge(): // a person is asked
 	default:
 		return false, fmt.Sprintf("verdict %s: %s %s", rule, status.Verdict.Why, status.Waiting)
 	}

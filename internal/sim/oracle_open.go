@@ -6,6 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // opened is called when failoverd opened a server for writes.
@@ -128,7 +129,7 @@ func (w *World) checkFailover(plan *promote.Plan) {
 		w.fail("failover at a harmless fault: %s", plan.Why)
 	}
 	hold := w.product().Chain.Policy.HoldDown.Std()
-	if o.promotedAt > 0 && w.now-o.promotedAt < hold && plan.Rule == "master-silent" && !w.skewed {
+	if o.promotedAt > 0 && w.now-o.promotedAt < hold && plan.Rule == topology.RuleMasterSilent && !w.skewed {
 		w.fail("a silent master was given up %s after the last failover: %s", (w.now - o.promotedAt).Round(time.Millisecond), plan.Why)
 	}
 }
@@ -141,7 +142,7 @@ const mostLowerings = 5
 // and acknowledges nothing.
 func (w *World) checkLowering(plan *promote.Plan) {
 	need := w.product().Chain.AcksNeeded()
-	if plan.Rule != "ackers-lost" || !slices.ContainsFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Acks && s.Need < need }) {
+	if plan.Rule != topology.RuleAckersLost || !slices.ContainsFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Acks && s.Need < need }) {
 		return
 	}
 	if w.oracle.lowered++; w.oracle.lowered > mostLowerings {

@@ -220,12 +220,12 @@ func (w *World) settle() {
 	if x := w.raft.leader; x != nil && x.controller != nil {
 		s := w.byName(x.controller.Status().Verdict.Server)
 		switch rule := x.controller.Status().Verdict.Rule; {
-		case rule == "master-disputed":
+		case rule == topology.RuleMasterDisputed:
 			w.say("%s is given up by hand", s.info.Name)
 			s.setClosed(true, &request{reply: func(error) {}})
-		case rule == "master-closed-by-hand" && s.up() && s == w.masterNow():
+		case rule == topology.RuleMasterClosedByHand && s.up() && s == w.masterNow():
 			s.open(true)
-		case rule == "replica-stopped" && s.up() && s.link != nil:
+		case rule == topology.RuleReplicaStopped && s.up() && s.link != nil:
 			s.link.sqlOn = true
 			s.link.startIO()
 			s.link.kick()

@@ -139,8 +139,8 @@ func (w *World) tidyUp() {
 	w.tidied = w.now
 	w.settle()
 	w.bringBack()
-	switch asked := w.asks("server-quarantined"); {
-	case w.asks("master-below-high-water") && w.now-w.oracle.promotedAt > 5*time.Second && !slices.ContainsFunc(w.servers, func(s *server) bool { return s.doomed || !s.up() }):
+	switch asked := w.asks(topology.RuleServerQuarantined); {
+	case w.asks(topology.RuleMasterBelowHighWater) && w.now-w.oracle.promotedAt > 5*time.Second && !slices.ContainsFunc(w.servers, func(s *server) bool { return s.doomed || !s.up() }):
 		// All servers are back, and what none of them has was never acknowledged: a person accepts its loss.
 		w.operate("failover", func(c topology.Case) (*promote.Plan, error) {
 			return promote.ForFailover(c, "", "operator", "test", true)
@@ -152,7 +152,7 @@ func (w *World) tidyUp() {
 }
 
 // asks says that an alert with this name asks a person for something.
-func (w *World) asks(rule string) bool {
+func (w *World) asks(rule topology.RuleName) bool {
 	x := w.raft.leader
 	if x == nil || x.controller == nil || x.term == nil {
 		return false

@@ -145,7 +145,7 @@ func (p *Assessment) tidy() AckerChange {
 	r := AckerChange{}
 	need, want, c := p.Chain.AcksNeeded(), max(p.Chain.Policy.Acks, 1), p.cover()
 	for _, s := range p.Chain.Servers {
-		if s.Name == c.spare || (p.wanted(s) && !p.Chain.IsAcker(s.Name) && p.receives(p.seen[s.Name]) && !p.rests("ackers-astray", s.Name)) {
+		if s.Name == c.spare || (p.wanted(s) && !p.Chain.IsAcker(s.Name) && p.receives(p.seen[s.Name]) && !p.rests(RuleAckersAstray, s.Name)) {
 			r.Grow = append(r.Grow, s.Name)
 		}
 	}
@@ -214,8 +214,8 @@ func (p *Assessment) Counted(set, arming []string) []string {
 }
 
 // AckerChange is the change of the acker set that a rule asks for.
-func (p *Assessment) AckerChange(rule string) AckerChange {
-	if rule == "ackers-lost" || rule == "logins-blocked" {
+func (p *Assessment) AckerChange(rule RuleName) AckerChange {
+	if rule == RuleAckersLost || rule == RuleLoginsBlocked {
 		change, _ := p.rescue()
 		return change
 	}

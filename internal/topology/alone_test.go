@@ -36,11 +36,11 @@ func TestTheMasterOfTwoGoesOnAloneWhereThePolicySaysSo(t *testing.T) {
 	}
 	as := func(*Case) {}
 	v := judge(as, 12*time.Second, 0)
-	assert.Equal(t, "ackers-lost", v.Rule)
+	assert.EqualValues(t, "ackers-lost", v.Rule)
 	assert.Contains(t, v.Why, "a goes on alone, unprotected, as the policy says (aloneAfter 10s)")
-	assert.Equal(t, "commits-stalled", judge(as, 8*time.Second, 0).Rule, "it may be back in a moment")
-	assert.Equal(t, "commits-stalled", judge(func(c *Case) { c.Chain.Policy.AloneAfter = 0 }, time.Hour, 0).Rule, "nobody said that it may")
-	assert.Equal(t, "commits-stalled", judge(as, 12*time.Second, 1).Rule, "only the watchers miss it: it acknowledges")
+	assert.EqualValues(t, "commits-stalled", judge(as, 8*time.Second, 0).Rule, "it may be back in a moment")
+	assert.EqualValues(t, "commits-stalled", judge(func(c *Case) { c.Chain.Policy.AloneAfter = 0 }, time.Hour, 0).Rule, "nobody said that it may")
+	assert.EqualValues(t, "commits-stalled", judge(as, 12*time.Second, 1).Rule, "only the watchers miss it: it acknowledges")
 
 	c := twoOf(t, "healthy/all-well")
 	c.Chain.Servers[1].Standing = Quarantined
@@ -56,7 +56,7 @@ func TestNobodyIsPromotedAfterTheMasterAcknowledgedAlone(t *testing.T) {
 		"master-lost-data/disk-lost-and-boots-open":    "master-lost-data",
 	} {
 		c := twoOf(t, name)
-		assert.Equal(t, without, Judge(c).Rule)
+		assert.EqualValues(t, without, Judge(c).Rule)
 		c.Chain.Ackers = []string{"b", "a"}
 		v, p := Judge(c), c.Digest()
 		assert.Contains(t, []Action{Wait, Alert}, v.Action, "%s: %s", v.Rule, v.Why)
@@ -89,6 +89,6 @@ func TestTheOtherOfTwoAcknowledgesAgainUnderLoad(t *testing.T) {
 		}
 	}
 	v := Judge(c)
-	assert.Equal(t, "ackers-astray", v.Rule, v.Why)
-	assert.Equal(t, AckerChange{Drop: []string{"a"}, Acks: 1}, c.Digest().AckerChange(v.Rule))
+	assert.EqualValues(t, "ackers-astray", v.Rule, v.Why)
+	assert.EqualValues(t, AckerChange{Drop: []string{"a"}, Acks: 1}, c.Digest().AckerChange(v.Rule))
 }

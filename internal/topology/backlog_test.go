@@ -44,7 +44,7 @@ func TestWhatAFailoverMayDropUnasked(t *testing.T) {
 	verdict := func(change func(*Case)) string {
 		c := caseOf(t, "master-dead-far-behind/nothing-received-for-hours")
 		change(&c)
-		return Judge(c).Rule
+		return string(Judge(c).Rule)
 	}
 	lacks := func(name string, d time.Duration, watchers int) func(*Case) {
 		return func(c *Case) {

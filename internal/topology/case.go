@@ -32,6 +32,10 @@ type Case struct {
 	// Refilling is the server that a dump service fills from a copy in an object store at the moment, empty for none. It
 	// ends that within seconds once a server can be copied.
 	Refilling string `json:"refilling,omitempty"`
+	// Guarded are the servers whose guard waits for the leader's orders, or did a moment ago.
+	Guarded []string `json:"guarded,omitempty"`
+	// Overwrite is the server whose data a person wants replaced, even if it is foreign.
+	Overwrite string `json:"overwrite,omitempty"`
 }
 
 // ViewTooOld is the age from which a view is not a witness any more.
@@ -40,6 +44,7 @@ const ViewTooOld = Duration(1500 * time.Millisecond)
 // Assessment is a case digested: what all fresh views say together.
 type Assessment struct {
 	Case
+	*Fitness
 	fresh  []View
 	master Server
 	// servers, by name, in rotation or not
@@ -74,6 +79,10 @@ type seen struct {
 	byHand Duration
 	// ran says that it has not restarted since it was last seen open.
 	ran bool
+	// denied is what any watcher was refused: each of them may lead next.
+	denied Denials
+	// excluded is why it cannot take part, nil when it can.
+	excluded *Unmet
 }
 
 // Digest puts the fresh views of a case together.
@@ -108,7 +117,13 @@ func (c Case) Digest() *Assessment {
 			slices.SortFunc(seen.lacking, func(a, b Duration) int { return cmp.Compare(b, a) })
 			seen.lacks = seen.lacking[p.quorum()-1]
 		}
+		if seen.facts != nil && seen.facts.Denied != seen.denied {
+			facts := *seen.facts
+			facts.Denied, seen.facts = seen.denied, &facts
+		}
 	}
+	p.Fitness = newFitness(&p.Chain, func(name string) *Facts { return p.seen[name].facts })
+	p.exclude()
 	return p
 }
 
@@ -153,6 +168,8 @@ func (s *seen) add(v View, settled Duration) {
 	if sighting.Contact == Answered && (!s.stalledKnown || sighting.Stalled < s.stalled) {
 		s.stalled, s.stalledKnown = sighting.Stalled, true
 	}
+	denied := sighting.Facts.Denied
+	s.denied = Denials{cmp.Or(s.denied.Control, denied.Control), cmp.Or(s.denied.Replication, denied.Replication)}
 	s.ran = s.ran || sighting.ByHand > 0
 	if since := sighting.ByHand + v.Age; sighting.ByHand > 0 && (settled == 0 || since < settled) {
 		s.byHand = max(s.byHand, since)
@@ -176,9 +193,9 @@ func (s *seen) blind() bool { return s.up() && s.examined >= blindPatience }
 func (p *Assessment) quorum() int { return p.Watchers/2 + 1 }
 
 // rests says that the rule's repair of this server is given a rest.
-func (p *Assessment) rests(rule, server string) bool {
+func (p *Assessment) rests(rule RuleName, server string) bool {
 	for _, r := range p.Resting {
-		if r == rule+"/"+server {
+		if r == string(rule)+"/"+server {
 			return true
 		}
 	}
@@ -186,7 +203,7 @@ func (p *Assessment) rests(rule, server string) bool {
 }
 
 // Rests says that the rule's repair of this server failed lately and is given a rest.
-func (p *Assessment) Rests(rule, server string) bool { return p.rests(rule, server) }
+func (p *Assessment) Rests(rule RuleName, server string) bool { return p.rests(rule, server) }
 
 // factsBeforeMaster are the youngest facts of a server that are not younger than
 // the master's: what they hold, the master has had time to show.

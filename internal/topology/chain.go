@@ -56,6 +56,31 @@ type Server struct {
 	// CloneMark is the clone that it had received before its rebuild began, "none"
 	// for none, empty while no rebuild is due.
 	CloneMark string `json:"cloneMark,omitempty" yaml:"-"`
+	// Promote says whether it should become the master; empty is neutral.
+	Promote Preference `json:"promote,omitempty" yaml:"promote"`
+	// Barred are the roles that the requirements denied it when it was last seen.
+	Barred Role `json:"barred,omitempty" yaml:"-"`
+	// Suspect is the doubt about its rows, nil for none.
+	Suspect *Suspicion `json:"suspect,omitempty" yaml:"-"`
+	// LinkTLS is what its last encrypted link had. A master and a clone have no link to keep that in.
+	LinkTLS LinkTLS `json:"linkTLS,omitzero" yaml:"-"`
+}
+
+// Preference is a person's word on promoting a server.
+type Preference string
+
+// The preferences. A server that is never promoted never acknowledges either.
+const (
+	PromotePrefer  Preference = "prefer"
+	PromoteNeutral Preference = "neutral"
+	PromoteNever   Preference = "never"
+)
+
+// WithFindingsOf returns the server with what the journal has learnt about the data and link of known.
+func (s Server) WithFindingsOf(known Server) Server {
+	s.Doubt, s.Harmless, s.Real, s.CloneMark = known.Doubt, known.Harmless, known.Real, known.CloneMark
+	s.Barred, s.Suspect, s.LinkTLS = known.Barred, known.Suspect, known.LinkTLS
+	return s
 }
 
 // Addr is host:port.
@@ -118,6 +143,11 @@ type Policy struct {
 	// DeadAfter is how long the master must leave every probe unanswered before
 	// silence counts as death. A freeze shorter than this moves nothing.
 	DeadAfter Duration `json:"deadAfter" yaml:"deadAfter"`
+	// KillAfter is how long a silent master with a guard is given before it is killed, if that is less than DeadAfter.
+	// 0 is 850 ms while DeadAfter and LinkDeadAfter have their defaults, and DeadAfter otherwise.
+	KillAfter Duration `json:"killAfter,omitempty" yaml:"killAfter"`
+	// VerifyEvery is the time between two comparisons of the servers' data, 0 for none.
+	VerifyEvery Duration `json:"verifyEvery,omitempty" yaml:"verifyEvery"`
 	// LinkDeadAfter is how long a replica must have heard nothing, neither
 	// transaction nor heartbeat, to be a witness of its source's death.
 	LinkDeadAfter Duration `json:"linkDeadAfter" yaml:"linkDeadAfter"`
@@ -204,6 +234,9 @@ type Chain struct {
 	// off by a person when the master was last looked at. The next master cannot
 	// tell them from those that run: replication switches all of them off.
 	DisabledEvents []string `json:"disabledEvents,omitempty"`
+	// Outsiders are the replicas that are not in the inventory, UnknownAckers the hosts of those that acknowledge for the master.
+	Outsiders     []string `json:"outsiders,omitempty"`
+	UnknownAckers []string `json:"unknownAckers,omitempty"`
 	// Stale are servers in rotation whose data is too old for readers: the published file
 	// leaves them out.
 	Stale []string   `json:"stale,omitempty"`

@@ -46,9 +46,6 @@ var DurableSettings = []DurableSetting{
 		Why: "what fails with these errors is left out, and counts as executed"},
 }
 
-// semiSyncForever is what failoverd sets as the timeout, in milliseconds: 11 days.
-const semiSyncForever = 1_000_000_000
-
 func isForever(value string) bool {
 	ms, err := strconv.ParseInt(value, 10, 64)
 	return err == nil && ms >= semiSyncForever

@@ -93,6 +93,12 @@ func (c Chain) HasNothing(name string, f Facts) bool {
 	return !known.Empty() && held.Common(known).Empty()
 }
 
+// Emptied says that a server of the chain was started on a new data directory. The journal keeps its old UUID until it
+// has the chain's data again.
+func (c Chain) Emptied(s Server, f Facts) bool {
+	return s.UUID != "" && s.UUID != f.UUID && f.Held().WithoutServer(f.UUID).Empty() && !s.Replaced(f)
+}
+
 // Mark is what the master and every source of a copy must have. It is empty where the policy accepts loss, because there
 // a promotion may have lost some of it.
 func (c Chain) Mark() GTIDSet {

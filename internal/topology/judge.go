@@ -31,8 +31,8 @@ const (
 
 // Verdict is the named rule that fits a chain, and why.
 type Verdict struct {
-	Rule   string `json:"rule"`
-	Action Action `json:"action"`
+	Rule   RuleName `json:"rule"`
+	Action Action   `json:"action"`
 	// Server is the server that the rule is about, empty when it is the chain.
 	Server string `json:"server,omitempty"`
 	// Why is one sentence for a person.
@@ -41,25 +41,46 @@ type Verdict struct {
 	Errant GTIDSet `json:"errant,omitzero"`
 }
 
-// Advice is what a person does about the verdict, empty when there is nothing to do.
-func (v Verdict) Advice(product string) string {
+// Row is the rule that made the verdict, zero for one that this release does not know.
+func (v Verdict) Row() Rule {
 	for _, rule := range Rules {
 		if rule.Name == v.Rule {
-			return strings.NewReplacer("PRODUCT", product, "SERVER", cmp.Or(v.Server, "SERVER"), "`", `"`).Replace(rule.Do)
+			return rule
 		}
 	}
-	return ""
+	return Rule{}
+}
+
+// Advice is what a person does about the verdict, empty when there is nothing to do.
+func (v Verdict) Advice(product string) string {
+	return strings.NewReplacer("PRODUCT", product, "SERVER", cmp.Or(v.Server, "SERVER"), "`", `"`).Replace(v.Row().Do)
 }
 
 // Rule is one row of the table: when its condition holds, its verdict is given.
 type Rule struct {
-	Name string
+	Name RuleName
+	// Title is for a rule whose name says too little to people.
+	Title    string
+	Severity Severity
+	// AboutMaster says that the master is in trouble, so that a person may want to fail over.
+	AboutMaster bool
+	// BlocksFailover is set where the master is lost and a person must decide: why failoverd does not fail over.
+	BlocksFailover string
 	// Why explains the rule in the manual, and Do what a person does about it; empty where failoverd does it all.
 	Why, Do string
 	Action  Action
 	// when returns the subject and the sentence, or ok = false.
 	when func(p *Assessment) (found, bool)
 }
+
+// Severity says how soon a person must hear of a verdict.
+type Severity int
+
+// The severities.
+const (
+	Minor    Severity = iota // writes go on as they should
+	Critical                 // writes have stopped or are at risk
+)
 
 // found is what a rule's condition says when it holds.
 type found struct {
@@ -102,10 +123,10 @@ func (r Rule) verdict(f found) Verdict {
 
 // Fit is one row of an explanation.
 type Fit struct {
-	Rule   string `json:"rule"`
-	Action Action `json:"action"`
-	Fits   bool   `json:"fits"`
-	Why    string `json:"why,omitempty"`
+	Rule   RuleName `json:"rule"`
+	Action Action   `json:"action"`
+	Fits   bool     `json:"fits"`
+	Why    string   `json:"why,omitempty"`
 }
 
 // Explain evaluates every rule, in order. The first that fits is the verdict.

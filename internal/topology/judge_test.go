@@ -19,18 +19,18 @@ var update = flag.Bool("update", false, "write the golden verdicts anew")
 func TestJudge(t *testing.T) {
 	folders, err := filepath.Glob("testdata/*/*/inputs.json")
 	require.NoError(t, err)
-	covered := map[string]bool{}
+	covered := map[RuleName]bool{}
 	for _, inputs := range folders {
 		dir := filepath.Dir(inputs)
-		rule := filepath.Base(filepath.Dir(dir))
+		rule := RuleName(filepath.Base(filepath.Dir(dir)))
 		covered[rule] = true
-		t.Run(rule+"/"+filepath.Base(dir), func(t *testing.T) {
+		t.Run(string(rule)+"/"+filepath.Base(dir), func(t *testing.T) {
 			data, err := os.ReadFile(inputs)
 			require.NoError(t, err)
 			var c Case
 			require.NoError(t, json.Unmarshal(data, &c))
 			v := Judge(c)
-			assert.Equal(t, rule, v.Rule, v.Why)
+			assert.EqualValues(t, rule, v.Rule, v.Why)
 			got, err := json.MarshalIndent(v, "", " ")
 			require.NoError(t, err)
 			golden(t, filepath.Join(dir, "verdict.json"), append(got, '\n'))

@@ -59,7 +59,7 @@ func (p *Assessment) lastResort() string {
 			continue
 		}
 		receives := p.receives(p.seen[s.Name])
-		if (best == "" || receives && !attached) && (receives || p.attachable(p.seen[s.Name])) && !p.rests("ackers-lost", s.Name) {
+		if (best == "" || receives && !attached) && (receives || p.attachable(p.seen[s.Name])) && !p.rests(RuleAckersLost, s.Name) {
 			best, attached = s.Name, receives
 		}
 	}

@@ -55,12 +55,12 @@ func TestDueLooksBehindWhatAPauseForbids(t *testing.T) {
 		{"master-closed/restarted", "master-closed", "master-closed", "master-closed"},
 	} {
 		c := lost(caseOf(t, x.name))
-		assert.Equal(t, x.judged, Judge(c).Rule, x.name)
-		assert.Equal(t, x.due, c.Digest().Due().Rule, x.name)
+		assert.EqualValues(t, x.judged, Judge(c).Rule, x.name)
+		assert.EqualValues(t, x.due, c.Digest().Due().Rule, x.name)
 		c.Chain.Pause = &Pause{}
-		assert.Equal(t, x.judged, Judge(c).Rule, "%s: a pause changes nothing of what is true", x.name)
-		assert.Equal(t, x.paused, c.Digest().Due().Rule, "%s, paused", x.name)
+		assert.EqualValues(t, x.judged, Judge(c).Rule, "%s: a pause changes nothing of what is true", x.name)
+		assert.EqualValues(t, x.paused, c.Digest().Due().Rule, "%s, paused", x.name)
 		c.Chain.Mode = Observe
-		assert.Equal(t, x.judged, c.Digest().Due().Rule, "%s, only observed", x.name)
+		assert.EqualValues(t, x.judged, c.Digest().Due().Rule, "%s, only observed", x.name)
 	}
 }

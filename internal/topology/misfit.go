@@ -65,6 +65,8 @@ func (c Chain) misfit() *Misfit {
 			return ofServer(i, "server %s: port %d is not between 1 and 65535", s.Name, s.Port)
 		case addrs[s.Addr()] != "":
 			return ofServer(i, "servers %s and %s have the same address %s", addrs[s.Addr()], s.Name, s.Addr())
+		case s.Promote != "" && s.Promote != PromotePrefer && s.Promote != PromoteNeutral && s.Promote != PromoteNever:
+			return ofServer(i, "server %s: promote %q is not prefer, neutral or never", s.Name, s.Promote)
 		case s.Seat != Master && s.Seat != Candidate && s.Seat != Slave && s.Seat != Dump:
 			return ofServer(i, "server %s: seat %q is not master, candidate, slave or dump", s.Name, s.Seat)
 		}
@@ -117,6 +119,10 @@ func (p Policy) misfit() *Misfit {
 		return ofField("deadAfter", "%s is below two probes (%s)", p.DeadAfter, 2*p.ProbeEvery)
 	case p.LinkDeadAfter < Duration(time.Second):
 		return ofField("linkDeadAfter", "%s is below 1s, two heartbeats", p.LinkDeadAfter)
+	case p.KillAfter != 0 && p.KillAfter < min(defaultKillAfter, p.DeadAfter):
+		return ofField("killAfter", "%s is below %s", p.KillAfter, defaultKillAfter)
+	case p.VerifyEvery != 0 && p.VerifyEvery < Duration(time.Minute):
+		return ofField("verifyEvery", "%s is below 1m", p.VerifyEvery)
 	case p.HoldDown < 0:
 		return ofField("holdDown", "%s is negative", p.HoldDown)
 	case p.MaxLoss < 0:

@@ -14,7 +14,7 @@ func (p *Assessment) ackerFor() string { return p.standIn("") }
 // standIn is ackerFor when one server is about to leave.
 func (p *Assessment) standIn(leaving string) string {
 	return p.nextOf(func(name string) bool {
-		return name != leaving && (!p.Chain.IsAcker(name) || !p.acks(name)) && !p.rests("ackers-lost", name)
+		return name != leaving && (!p.Chain.IsAcker(name) || !p.acks(name)) && !p.rests(RuleAckersLost, name)
 	})
 }
 
@@ -110,7 +110,7 @@ func masterUnprotected(p *Assessment) (found, bool) {
 	}
 	for _, acker := range p.Chain.Ackers {
 		a := p.seen[acker]
-		if a == nil || !a.up() || a.facts == nil || a.server.Standing != In || p.rests("master-unprotected", acker) {
+		if a == nil || !a.up() || a.facts == nil || a.server.Standing != In || p.rests(RuleMasterUnprotected, acker) {
 			continue
 		}
 		if !a.facts.ReplicaSemiSync && p.Chain.SourceOf(acker) == p.master.Name {

@@ -2,16 +2,26 @@ package topology
 
 import "fmt"
 
-// loginsBlocked: a new acker has to log in at the master, and no client can log in there before a commit was
-// acknowledged.
+// loginsBlocked: a new acker has to log in at the master, and nobody can before a commit was acknowledged.
 func loginsBlocked(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
-	if p.Chain.Policy.Durability != SemiSync || mf == nil || !mf.Open() || mf.LoginsHeldBy == "" {
+	if p.Chain.Policy.Durability != SemiSync || mf == nil || !mf.Open() || mf.loginsBlocked() == "" {
 		return found{}, false
 	}
 	who := p.keptOut()
-	return found{server: p.master.Name, why: fmt.Sprintf("nobody can log in at %s: %s waits for an acknowledgement and holds the lock of the privilege tables. %s would acknowledge and cannot log in either",
-		p.master.Name, mf.LoginsHeldBy, who)}, who != ""
+	return found{server: p.master.Name, why: fmt.Sprintf("nobody can log in at %s: %s. %s would acknowledge and cannot log in either",
+		p.master.Name, mf.loginsBlocked(), who)}, who != ""
+}
+
+// loginsBlocked says how waiting commits keep everybody from logging in, empty when they do not.
+func (f *Facts) loginsBlocked() string {
+	switch {
+	case f.LoginsHeldBy != "":
+		return f.LoginsHeldBy + " waits for an acknowledgement and holds the lock of the privilege tables"
+	case f.ConnectionsFull && f.Source.Waiting > 0:
+		return "commits wait for an acknowledgement, and max_connections is used up"
+	}
+	return ""
 }
 
 // keptOut is the server that could acknowledge for the master if it could log in there,

@@ -17,7 +17,7 @@ func TestALookFromBeforeTheMarkIsNotHeldAgainstTheMaster(t *testing.T) {
 	require.NoError(t, err)
 	var c Case
 	require.NoError(t, json.Unmarshal(data, &c))
-	require.Equal(t, "master-lost-data", Judge(c).Rule)
+	require.EqualValues(t, "master-lost-data", Judge(c).Rule)
 
 	c.MarkAge = Duration(300 * time.Millisecond)
 	p := c.Digest()
@@ -32,15 +32,15 @@ func TestALookFromBeforeTheMarkIsNotHeldAgainstTheMaster(t *testing.T) {
 // the master lost data: the two would go on with what neither has.
 func TestNoQuarantinedServerAcknowledgesForAnEmptiedMaster(t *testing.T) {
 	c := caseOf(t, "ackers-lost/all-in-quarantine-and-none-receives")
-	require.Equal(t, "ackers-lost", Judge(c).Rule)
+	require.EqualValues(t, "ackers-lost", Judge(c).Rule)
 	c.Chain.HighWater = c.Chain.HighWater.Union(GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 1000000))
 	c.MarkAge = Duration(time.Millisecond)
-	assert.NotEqual(t, "ackers-lost", Judge(c).Rule)
+	assert.NotEqualValues(t, "ackers-lost", Judge(c).Rule)
 }
 
 // TestAMasterThatWasNotFencedAfterAllIsLeftAlone: its fence was given up before it began.
 func TestAMasterThatWasNotFencedAfterAllIsLeftAlone(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	c.Chain.Fencing = c.Chain.Master()
-	assert.Equal(t, "healthy", Judge(c).Rule)
+	assert.EqualValues(t, "healthy", Judge(c).Rule)
 }

@@ -9,7 +9,7 @@ import (
 func secondMaster(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Name == p.master.Name || s.Standing == Maintenance || p.rests("second-master", s.Name) || !seen.up() || seen.facts == nil || p.mayBeMaster(seen) || !seen.facts.Open() {
+		if s.Name == p.master.Name || s.Standing == Maintenance || p.rests(RuleSecondMaster, s.Name) || !seen.up() || seen.facts == nil || p.mayBeMaster(seen) || !seen.facts.Open() {
 			continue
 		}
 		return found{server: s.Name, why: fmt.Sprintf("%s is open for writes, but %s is the master of epoch %d", s.Name, p.master.Name, p.Chain.Epoch)}, true
@@ -31,7 +31,7 @@ func fenceUnfinished(p *Assessment) (found, bool) {
 func (p *Assessment) halfFenced() (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if (s.Name == p.master.Name && s.Name != p.Chain.Fencing) || s.Standing == Maintenance || p.rests("fence-unfinished", s.Name) {
+		if (s.Name == p.master.Name && s.Name != p.Chain.Fencing) || s.Standing == Maintenance || p.rests(RuleFenceUnfinished, s.Name) {
 			continue
 		}
 		if seen.offline > 0 && !seen.up() {
@@ -116,9 +116,19 @@ func noWholeTarget(p *Assessment) (found, bool) {
 	return found{why: fmt.Sprintf("no server that answers holds %d transactions that %s had committed: %s", missing.Count(), p.master.Name, missing)}, !missing.Empty()
 }
 
-func heldDown(p *Assessment) (found, bool) {
+func (p *Assessment) inHoldDown() bool {
 	last := p.Chain.Last
-	if last == nil || p.Now.Sub(last.At).Abs() >= p.Chain.Policy.HoldDown.Std() || last.Kind != "failover" {
+	return last != nil && last.Kind == "failover" && p.Now.Sub(last.At).Abs() < p.Chain.Policy.HoldDown.Std()
+}
+
+// canFailOver says that a server could be promoted now without a person's word.
+func (p *Assessment) canFailOver() bool {
+	target, _ := p.target()
+	return target != nil && p.missingEverywhere().Empty() && p.dropsTooMuch() == ""
+}
+
+func heldDown(p *Assessment) (found, bool) {
+	if !p.inHoldDown() {
 		return found{}, false
 	}
 	certain, how, dead := p.dead()
@@ -129,7 +139,7 @@ func heldDown(p *Assessment) (found, bool) {
 		return found{}, false
 	}
 	return found{server: p.master.Name, why: fmt.Sprintf("%s; the last failover was %s ago, less than the hold-down of %s: kill %s for certain, or wait",
-		how, p.Now.Sub(last.At).Round(time.Second), p.Chain.Policy.HoldDown, p.master.Name)}, true
+		how, p.Now.Sub(p.Chain.Last.At).Round(time.Second), p.Chain.Policy.HoldDown, p.master.Name)}, true
 }
 
 func masterDead(p *Assessment) (found, bool) {
@@ -154,7 +164,7 @@ func (p *Assessment) hangs() (string, bool) {
 	if p.Chain.Policy.WriteProbe == 0 || hang == 0 || m.hanging < hang || !p.hangsAlone() {
 		return "", false
 	}
-	if t, _ := p.target(); t == nil || !p.missingEverywhere().Empty() || p.dropsTooMuch() != "" {
+	if !p.canFailOver() {
 		return "", false
 	}
 	return fmt.Sprintf("%s answers, but commits nothing for %s, and no acknowledgement is waited for", p.master.Name, m.hanging.Std().Round(100*time.Millisecond)), true

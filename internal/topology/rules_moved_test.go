@@ -11,12 +11,12 @@ import (
 func TestWhoWasMadeTheMasterHasExecutedWhatWasAcknowledged(t *testing.T) {
 	c := caseOf(t, "master-moved/candidate-and-all-follow-it")
 	v := Judge(c)
-	require.Equal(t, "master-moved", v.Rule)
+	require.EqualValues(t, "master-moved", v.Rule)
 	for _, view := range c.Views {
 		if f := view.Sightings[v.Server].Facts; f != nil {
 			received := GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9_000)
 			f.Link = &Link{IO: Off, SQL: On, Received: received.Minus(f.Executed)}
 		}
 	}
-	assert.NotEqual(t, "master-moved", Judge(c).Rule)
+	assert.NotEqualValues(t, "master-moved", Judge(c).Rule)
 }

@@ -67,7 +67,7 @@ func serverRebuild(p *Assessment) (found, bool) {
 	}
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Standing != Quarantined || !seen.up() || seen.facts == nil || seen.facts.Open() || p.rests("server-rebuild", s.Name) || s.Name == p.Refilling {
+		if s.Standing != Quarantined || !seen.up() || seen.facts == nil || seen.facts.Open() || p.rests(RuleServerRebuild, s.Name) || s.Name == p.Refilling {
 			continue
 		}
 		donor, why := p.Donor(s.Name)

@@ -18,7 +18,7 @@ func (p *Assessment) errantAt(s *seen) GTIDSet {
 
 func serverErrant(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
-		if s.Name == p.master.Name || s.Standing == Maintenance || p.rests("server-errant", s.Name) {
+		if s.Name == p.master.Name || s.Standing == Maintenance || p.rests(RuleServerErrant, s.Name) {
 			continue
 		}
 		if s.Standing == Quarantined {
@@ -38,7 +38,7 @@ func serverErrant(p *Assessment) (found, bool) {
 func serverLeftBehind(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Name == p.master.Name || (s.Standing != In && s.Standing != Out) || !seen.up() || seen.facts == nil || p.rests("server-left-behind", s.Name) {
+		if s.Name == p.master.Name || (s.Standing != In && s.Standing != Out) || !seen.up() || seen.facts == nil || p.rests(RuleServerLeftBehind, s.Name) {
 			continue
 		}
 		if seen.facts.Link != nil && seen.facts.Link.IO == On {
@@ -66,7 +66,7 @@ func serverReturned(p *Assessment) (found, bool) {
 	}
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Standing != Out || !seen.up() || seen.facts == nil || seen.facts.Open() || p.rests("server-returned", s.Name) || !p.errantAt(seen).Empty() {
+		if s.Standing != Out || !seen.up() || seen.facts == nil || seen.facts.Open() || p.rests(RuleServerReturned, s.Name) || !p.errantAt(seen).Empty() {
 			continue
 		}
 		return found{server: s.Name, why: fmt.Sprintf("%s is back and holds nothing that master %s lacks", s.Name, p.master.Name)}, true
@@ -80,7 +80,7 @@ func replicaAstray(p *Assessment) (found, bool) {
 	}
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Standing != In || s.Name == p.master.Name || !seen.up() || seen.facts == nil || p.rests("replica-astray", s.Name) {
+		if s.Standing != In || s.Name == p.master.Name || !seen.up() || seen.facts == nil || p.rests(RuleReplicaAstray, s.Name) {
 			continue
 		}
 		if _, ok := p.stoppedByHand(seen); ok {
@@ -159,7 +159,7 @@ func astray(f *Facts, source Server, mayAck bool) string {
 
 func eventsAsleep(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
-	if mf == nil || !mf.Open() || mf.AsleepEvents == 0 || p.rests("events-asleep", p.master.Name) {
+	if mf == nil || !mf.Open() || mf.AsleepEvents == 0 || p.rests(RuleEventsAsleep, p.master.Name) {
 		return found{}, false
 	}
 	return found{server: p.master.Name, why: fmt.Sprintf("%d scheduled events do not run at master %s", mf.AsleepEvents, p.master.Name)}, true

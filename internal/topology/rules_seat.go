@@ -11,7 +11,7 @@ import (
 const candidatePatience = Duration(time.Minute)
 
 // raisable is the slave that could take the candidate's seat now.
-func (p *Assessment) raisable(rule string) (Server, bool) {
+func (p *Assessment) raisable(rule RuleName) (Server, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if s.Seat == Slave && s.Standing == In && seen.up() && seen.facts != nil && !seen.broken() && len(seen.facts.Partial) == 0 && !p.behind(seen) && !p.rests(rule, s.Name) {
@@ -41,7 +41,7 @@ func candidateLost(p *Assessment) (found, bool) {
 	default:
 		return found{}, false
 	}
-	slave, ok := p.raisable("candidate-lost")
+	slave, ok := p.raisable(RuleCandidateLost)
 	return found{server: slave.Name, why: fmt.Sprintf("%s: slave %s takes its seat", why, slave.Name)}, ok
 }
 
@@ -53,7 +53,7 @@ func candidateSameZone(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if s.Seat != Slave || s.Standing != In || s.Zone == "" || s.Zone == p.master.Zone || !seen.up() || seen.facts == nil || seen.broken() || p.behind(seen) ||
-			p.rests("candidate-same-zone", s.Name) {
+			p.rests(RuleCandidateSameZone, s.Name) {
 			continue
 		}
 		return found{server: s.Name, why: fmt.Sprintf("master %s and candidate %s are both in zone %s, slave %s is in zone %s", p.master.Name, candidate.Name, p.master.Zone, s.Name, s.Zone)}, true
@@ -67,7 +67,7 @@ func gtidsReusable(p *Assessment) (found, bool) {
 		return found{}, false
 	}
 	for _, s := range p.Chain.Servers {
-		if s.Standing != In || s.Name == p.master.Name || !p.Reusable(s.Name) || !p.seen[s.Name].up() || p.seen[s.Name].blind() || p.rests("gtids-reusable", s.Name) {
+		if s.Standing != In || s.Name == p.master.Name || !p.Reusable(s.Name) || !p.seen[s.Name].up() || p.seen[s.Name].blind() || p.rests(RuleGTIDsReusable, s.Name) {
 			continue
 		}
 		set := p.givesAgain(s.Name)
@@ -88,7 +88,7 @@ func maintenanceOver(p *Assessment) (found, bool) {
 	}
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Standing != Maintenance || s.Until.IsZero() || p.Now.Before(s.Until) || !seen.up() || seen.facts == nil || p.rests("maintenance-over", s.Name) {
+		if s.Standing != Maintenance || s.Until.IsZero() || p.Now.Before(s.Until) || !seen.up() || seen.facts == nil || p.rests(RuleMaintenanceOver, s.Name) {
 			continue
 		}
 		return found{server: s.Name, why: fmt.Sprintf("the maintenance of %s was until %s", s.Name, s.Until.UTC().Format(time.RFC3339))}, true

@@ -106,6 +106,48 @@ type Facts struct {
 	// Refuses is why the server refuses new sessions of the account that looked, while
 	// older ones go on: its password expired or was changed. Empty when it does not.
 	Refuses string `json:"refuses,omitempty"`
+	// Denied says which of the other accounts were refused when they were last tried.
+	Denied Denials `json:"denied,omitzero"`
+	// Unlogged are those of Partial that filter the binary log: binlog_do_db and binlog_ignore_db.
+	Unlogged []string `json:"unlogged,omitempty"`
+	// Replicas are all who read the binary log here, but for failoverd's own readers.
+	Replicas []Replica `json:"replicas,omitempty"`
+	// Imported is what the named channels have received.
+	Imported GTIDSet `json:"imported,omitzero"`
+	// Databases are the first few that people made.
+	Databases []string `json:"databases,omitempty"`
+	// Unsurveyed says that Databases and Unlogged were not read yet since the server started.
+	Unsurveyed bool `json:"unsurveyed,omitempty"`
+	// BootsOpen and BootsArmed say that the server will certainly start writable, or as a semi-sync replica.
+	BootsOpen  bool `json:"bootsOpen,omitempty"`
+	BootsArmed bool `json:"bootsArmed,omitempty"`
+	// ConnectionsFull says that max_connections is used up, so that no replica can log in.
+	ConnectionsFull bool `json:"connectionsFull,omitempty"`
+}
+
+// Denials are why accounts cannot log in or lack a privilege; empty for one that works.
+type Denials struct {
+	Control     string `json:"control,omitempty"`
+	Replication string `json:"replication,omitempty"`
+}
+
+// Replica is one dump thread of a source.
+type Replica struct {
+	// UUID is the replica's server_uuid, empty for a reader that tells none.
+	UUID string `json:"uuid,omitempty"`
+	// Host is where it connects from, Session the id that KILL takes.
+	Host     string `json:"host"`
+	Session  uint64 `json:"session"`
+	SemiSync bool   `json:"semiSync,omitempty"`
+}
+
+// LinkTLS are the TLS options of a replication link. The paths are on the replica's host.
+type LinkTLS struct {
+	On     bool   `json:"on,omitempty"`
+	Verify bool   `json:"verify,omitempty"` // the source's name
+	CA     string `json:"ca,omitempty"`
+	Cert   string `json:"cert,omitempty"`
+	Key    string `json:"key,omitempty"`
 }
 
 // Open says whether ordinary accounts can write here.
@@ -192,6 +234,10 @@ type Link struct {
 	// Behind is how much older the transaction that is being executed is than the newest
 	// that was received, both by the clock of the server that committed them.
 	Behind Duration `json:"behind,omitempty"`
+	TLS    LinkTLS  `json:"tls,omitzero"`
+	// Drift says how the link differs from the configuration, such as "its password is refused"; empty when it does not.
+	// StartReceiver corrects it while the applier runs.
+	Drift string `json:"drift,omitempty"`
 }
 
 // longestHeartbeat is how rarely a replica may hear from an idle source and still be a

@@ -49,5 +49,5 @@ func TestLoginsComeBeforeStrayTransactions(t *testing.T) {
 		}
 	}
 	require.False(t, c.Digest().Errant("d").Empty())
-	assert.Equal(t, "logins-blocked", Judge(c).Rule)
+	assert.EqualValues(t, "logins-blocked", Judge(c).Rule)
 }

@@ -87,7 +87,7 @@ func thinks(t *testing.T, c topology.Case, jumps ...time.Duration) (rules, propo
 		around.offset += jump
 		_, err := controller.Tick(t.Context())
 		require.NoError(t, err)
-		rules = append(rules, controller.Status().Verdict.Rule)
+		rules = append(rules, string(controller.Status().Verdict.Rule))
 		around.clock = around.clock.Add(time.Second)
 	}
 	return rules, around.proposed

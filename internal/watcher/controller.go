@@ -159,6 +159,9 @@ func (m *Controller) Tick(ctx context.Context) (again bool, err error) {
 	if err := m.raiseHighWater(ctx, c); err != nil {
 		return false, err
 	}
+	if noted, err := m.noteFindings(ctx, c); noted || err != nil {
+		return noted, err // plans are made from the chain as the journal has it
+	}
 	if err := errors.Join(m.noteUUIDs(ctx, c), m.noteEvents(ctx, c), m.noteStale(ctx, c)); err != nil {
 		return false, err
 	}
@@ -195,7 +198,7 @@ func (m *Controller) Tick(ctx context.Context) (again bool, err error) {
 	case err != nil:
 		return false, err
 	}
-	m.restRaise(*plan, c.Chain)
+	m.restAccepted(*plan, c.Chain)
 	m.skipped, m.braked = "", ""
 	return true, nil
 }
@@ -208,20 +211,16 @@ const brakeRest = 2 * time.Second
 // history later.
 func (m *Controller) skip(ctx context.Context, c *topology.Assessment, v topology.Verdict, kind, because string) error {
 	switch {
-	case v.Rule == "master-held-down":
-		kind, because = v.Rule, "the hold-down is not over"
-	case v.Rule == "master-missing-data" || v.Rule == "master-dead-no-target":
-		kind, because = v.Rule, "acknowledged writes would be lost"
-	case v.Rule == "master-dead-far-behind":
-		kind, because = v.Rule, "more writes than maxLoss allows would be lost"
+	case v.Row().BlocksFailover != "":
+		kind, because = "", v.Row().BlocksFailover
 	case v.Action != topology.Failover:
 		m.skipped = ""
 		return nil
 	}
-	if m.skipped == v.Rule+kind {
+	if m.skipped == string(v.Rule)+kind {
 		return nil
 	}
-	m.skipped = v.Rule + kind
+	m.skipped = string(v.Rule) + kind
 	m.event("failover skipped", true, "rule", v.Rule, "why", v.Why, "because", because)
 	err := m.env.Propose(ctx, journal.Command{At: c.Now, Actor: "failoverd", Skipped: &journal.Skipped{
 		Product: m.product, Action: topology.Failover, Rule: v.Rule, Why: v.Why, Because: because}})
@@ -282,7 +281,9 @@ func gather(ctx context.Context, around Environment, p journal.Product, anew boo
 // that this controller has.
 func (m *Controller) look(ctx context.Context, p journal.Product, anew bool) *topology.Assessment {
 	gathered := gather(ctx, m.env, p, anew, m.settledAt)
-	gathered.Resting = slices.DeleteFunc(m.restingAt(gathered.Now), func(key string) bool { return !strings.HasPrefix(key, topology.Lasting) })
+	gathered.Resting = slices.DeleteFunc(m.restingAt(gathered.Now), func(key string) bool {
+		return !strings.HasPrefix(key, topology.Lasting) && !strings.HasPrefix(key, topology.Reconnected)
+	})
 	c := gathered.Digest()
 	m.learnHighWater(c)
 	m.Measure(&c.Case)
@@ -355,67 +356,6 @@ func (m *Controller) raiseHighWater(ctx context.Context, c *topology.Assessment)
 	return nil
 }
 
-// noteUUIDs keeps the servers' UUIDs in the journal, for the published file. The UUID of a server that lost its data
-// stays. For a master, the others recognize by it what it had committed. For any server, the difference shows a new data
-// directory until the data was copied again.
-func (m *Controller) noteUUIDs(ctx context.Context, c *topology.Assessment) error {
-	var changed map[string]string
-	for _, s := range c.Chain.Servers {
-		facts, _ := c.Facts(s.Name)
-		if facts == nil || facts.UUID == s.UUID {
-			continue
-		}
-		lost := s.UUID != "" && c.Chain.HasNothing(s.Name, *facts)
-		if s.Name == c.Chain.Master() {
-			lost = !c.SameMaster()
-		}
-		if lost {
-			continue
-		}
-		if changed == nil {
-			changed = map[string]string{}
-		}
-		changed[s.Name] = facts.UUID
-	}
-	if len(changed) == 0 {
-		return nil
-	}
-	err := m.env.Propose(ctx, journal.Command{At: c.Now, UUIDs: &journal.UUIDs{Product: m.product, UUIDs: changed}})
-	if err != nil && !errors.Is(err, journal.ErrStale) {
-		return fmt.Errorf("note the UUIDs of %s: %w", m.product, err)
-	}
-	return nil
-}
-
-// noteEvents keeps in the journal which scheduled events a person switched off,
-// for the next master. While some are asleep at this one it cannot tell.
-func (m *Controller) noteEvents(ctx context.Context, c *topology.Assessment) error {
-	facts, _ := c.Facts(c.Chain.Master())
-	if facts == nil || !facts.Open() || facts.DisabledEvents == nil || facts.AsleepEvents > 0 || slices.Equal(facts.DisabledEvents, c.Chain.DisabledEvents) {
-		return nil
-	}
-	err := m.env.Propose(ctx, journal.Command{At: c.Now, Events: &journal.Events{Product: m.product, Epoch: c.Chain.Epoch, Disabled: facts.DisabledEvents}})
-	if err != nil && !errors.Is(err, journal.ErrStale) {
-		return fmt.Errorf("note the events of %s: %w", m.product, err)
-	}
-	return nil
-}
-
-// noteStale keeps in the journal the servers that are too far behind for readers. The published file, which depends on
-// the journal alone, then leaves them out.
-func (m *Controller) noteStale(ctx context.Context, c *topology.Assessment) error {
-	stale, known := c.Stale()
-	if !known || slices.Equal(stale, c.Chain.Stale) {
-		return nil
-	}
-	err := m.env.Propose(ctx, journal.Command{At: c.Now, Stale: &journal.Stale{Product: m.product, Servers: stale}})
-	if err != nil && !errors.Is(err, journal.ErrStale) {
-		return fmt.Errorf("note who of %s is behind: %w", m.product, err)
-	}
-	m.event("readers changed", len(stale) > 0, "without", strings.Join(stale, ", "))
-	return nil
-}
-
 // note keeps the status and says so when it changed.
 func (m *Controller) note(c *topology.Assessment, v topology.Verdict, waiting string) {
 	would := ""
@@ -441,4 +381,4 @@ func (m *Controller) event(phrase string, warn bool, fields ...any) {
 	m.say(Event{Phrase: phrase, Fields: append([]any{"product", m.product}, kept...), Warn: warn})
 }
 
-func restKey(v topology.Verdict) string { return v.Rule + "/" + v.Server }
+func restKey(v topology.Verdict) string { return string(v.Rule) + "/" + v.Server }

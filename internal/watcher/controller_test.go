@@ -48,7 +48,7 @@ func TestAPlanThatWaitsSaysWhatIsTrueNow(t *testing.T) {
 		_, err := controller.Tick(t.Context())
 		require.NoError(t, err)
 	}
-	assert.Equal(t, "server-missing", controller.Status().Verdict.Rule)
+	assert.EqualValues(t, "server-missing", controller.Status().Verdict.Rule)
 	assert.Contains(t, controller.Status().Waiting, "unheard-of")
 	assert.Empty(t, around.proposed)
 
@@ -75,12 +75,12 @@ func TestARepairThatRestsHidesNothing(t *testing.T) {
 	controller.resting[restKey(topology.Verdict{Rule: "master-attached", Server: c.Chain.Master()})] = rest{until: around.Now().Add(time.Second)}
 	_, err := controller.Tick(t.Context())
 	require.NoError(t, err)
-	assert.Equal(t, "commits-stalled", controller.Status().Verdict.Rule)
+	assert.EqualValues(t, "commits-stalled", controller.Status().Verdict.Rule)
 	assert.Contains(t, controller.Status().Waiting, "still replicates from")
 	around.clock = around.clock.Add(2 * time.Second)
 	_, err = controller.Tick(t.Context())
 	require.NoError(t, err)
-	assert.Equal(t, "master-attached", controller.Status().Verdict.Rule)
+	assert.EqualValues(t, "master-attached", controller.Status().Verdict.Rule)
 	assert.Empty(t, controller.Status().Waiting)
 }
 

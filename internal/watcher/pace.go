@@ -197,7 +197,7 @@ const soon = 20 * time.Millisecond
 // next is after how long the chain is judged anew. When its master has just died, some watcher or replica was busy with it
 // and tells a moment later. Each time is twice as long, for a master may stay suspected.
 func (w *waits) next(v topology.Verdict, every time.Duration) time.Duration {
-	if v.Rule != "master-suspect" {
+	if v.Rule != topology.RuleMasterSuspect {
 		*w = 0
 		return every
 	}

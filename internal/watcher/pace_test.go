@@ -83,7 +83,7 @@ func TestAChainThatIsSuspectedIsJudgedAnewSoonAndThenLessOften(t *testing.T) {
 	var w waits
 	every := 250 * time.Millisecond
 	after := func(rule string) time.Duration {
-		return w.next(topology.Verdict{Rule: rule, Action: topology.Wait}, every)
+		return w.next(topology.Verdict{Rule: topology.RuleName(rule), Action: topology.Wait}, every)
 	}
 	assert.Equal(t, every, after("facts-missing"), "which hundreds of chains are at a start")
 	for _, wanted := range []time.Duration{20, 40, 80, 160, 250, 250} {

@@ -177,6 +177,8 @@ func (m *Controller) leave(ctx context.Context, open promote.Progress, course pr
 		c.Abort = end
 		if !open.Plan.Kind.Promotes() {
 			m.restAfter(open.Plan, why)
+		} else if step := open.Steps()[open.Next]; step.Goal == promote.Killed {
+			m.resting[restKey(topology.Verdict{Rule: open.Plan.Rule, Server: step.Server})] = rest{until: c.At.Add(restAtMost), why: why}
 		}
 	}
 	m.event("plan "+string(course), true, "kind", open.Plan.Kind, "epoch", open.Plan.Epoch, "why", why)
@@ -212,11 +214,11 @@ func (m *Controller) restAfter(plan promote.Plan, why string) {
 			continue // one failure is one, however many steps the plan has for a server
 		}
 		seen[step.Server] = true
-		if step.Goal == promote.Acks && plan.Rule == "ackers-astray" { // the additional acker does not keep up
+		if step.Goal == promote.Acks && plan.Rule == topology.RuleAckersAstray { // the additional acker does not keep up
 			m.restMoreAcks(step.Server)
 		}
 		key := restKey(topology.Verdict{Rule: plan.Rule, Server: step.Server})
-		if plan.Rule == "applier-stopped" && m.resting[key].pause >= restAtMost { // for a minute by now
+		if plan.Rule == topology.RuleApplierStopped && m.resting[key].pause >= restAtMost { // for a minute by now
 			m.resting[restKey(topology.Verdict{Rule: topology.Lasting, Server: step.Server})] = rest{until: now.Add(4 * restAtMost), why: why}
 		}
 		pause := min(max(2*m.resting[key].pause, restAtFirst), restAtMost)
@@ -233,11 +235,17 @@ const (
 	raiseRestAtMost  = time.Minute
 )
 
-// restRaise has the master keep to fewer acknowledgements for a while after a
+// reconnectRest is how long ackers are not reconnected again: a large transaction would never get through.
+const reconnectRest = 10 * time.Minute
+
+// restAccepted keeps a rescue from being repeated or undone at once. It has the master keep to fewer acknowledgements for a while after a
 // rescue lowered them, for twice as long each time soon after the last.
-func (m *Controller) restRaise(plan promote.Plan, chain topology.Chain) {
+func (m *Controller) restAccepted(plan promote.Plan, chain topology.Chain) {
+	if plan.Rule == topology.RuleAckersStuck {
+		m.resting[restKey(topology.Verdict{Rule: topology.Reconnected, Server: chain.Master()})] = rest{until: m.env.Now().Add(reconnectRest)}
+	}
 	lowers := slices.ContainsFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Acks && s.Need < chain.AcksNeeded() })
-	if plan.Rule == "ackers-lost" && lowers {
+	if plan.Rule == topology.RuleAckersLost && lowers {
 		m.restMoreAcks(chain.Master())
 	}
 }

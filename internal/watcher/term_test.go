@@ -40,7 +40,7 @@ func TestANewLeaderOfChainsThatAreWellAsksNothing(t *testing.T) {
 	controller.Quiet(around.Now().Add(time.Second))
 	_, err := controller.Tick(t.Context())
 	require.NoError(t, err)
-	assert.Equal(t, "healthy", controller.Status().Verdict.Rule)
+	assert.EqualValues(t, "healthy", controller.Status().Verdict.Rule)
 	assert.Zero(t, around.anew+around.sessions+len(around.proposed))
 
 	around.clock = around.clock.Add(time.Second)

@@ -89,3 +89,6 @@ func (w *world) close() {
 	}
 	w.servers = map[string]promote.Server{}
 }
+
+// Kill implements promote.World.
+func (w *world) Kill(context.Context, topology.Server, string) error { return promote.ErrUnreachable }

@@ -61,7 +61,7 @@ func TestWatchersTakeAFarmForServers(t *testing.T) {
 	assert.True(t, ok)
 	assert.IsIncreasing(t, []time.Duration{0, after.Detected, after.Opened, time.Since(died)})
 	require.NoError(t, candidate.ForgetSource(ctx))
-	require.NoError(t, open(c.Servers[3]).Follow(ctx, c.Servers[1].Server))
+	require.NoError(t, open(c.Servers[3]).Follow(ctx, c.Servers[1].Server, topology.LinkTLS{}))
 
 	require.NoError(t, c.Servers[0].Start())
 	returned, err := open(c.Servers[0]).Look(ctx)

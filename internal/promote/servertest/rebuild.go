@@ -65,7 +65,7 @@ func clone(b *bench) {
 	assert.Equal(b, b.A.Place().Addr(), after.Link.SourceAddr)
 	b.ok(b.C.Server().ForgetSource(b.ctx()))
 	assert.Nil(b, b.look(b.C).Link)
-	b.ok(b.C.Server().Follow(b.ctx(), b.B.Place()))
+	b.ok(b.C.Server().Follow(b.ctx(), b.B.Place(), topology.LinkTLS{}))
 	b.becomes(Acked, b.A.Write("x"))
 	b.sees(b.C, "x")
 }
@@ -122,7 +122,7 @@ func eventsMove(b *bench) {
 	assert.Equal(b, []string{"shop.off"}, b.look(b.B).DisabledEvents)
 	assert.Equal(b, "ENABLED", master.EventStatus("shop.on"), "the old master does not know yet")
 	b.ok(b.A.Server().SetSourceSemiSync(b.ctx(), 0))
-	b.ok(b.A.Server().Follow(b.ctx(), b.B.Place()))
+	b.ok(b.A.Server().Follow(b.ctx(), b.B.Place(), topology.LinkTLS{}))
 	b.caughtUp(b.A, b.B)
 	b.caughtUp(b.C, b.B)
 	for _, n := range []Node{b.A, b.C} {

@@ -52,7 +52,7 @@ func followingShowsErrant(b *bench) {
 	// B takes over without waiting.
 	b.ok(b.B.Server().SetSuperReadOnly(b.ctx(), false))
 	b.becomes(Acked, b.B.Write("w"))
-	b.ok(b.A.Server().Follow(b.ctx(), b.B.Place()))
+	b.ok(b.A.Server().Follow(b.ctx(), b.B.Place(), topology.LinkTLS{}))
 	b.sees(b.A, "w")
 	errant := b.look(b.A).Executed.Minus(b.look(b.B).Executed)
 	assert.EqualValues(b, 1, errant.Count())
@@ -65,7 +65,7 @@ func relayLogIsKept(b *bench) {
 	b.B.StopApplier()
 	b.becomes(Acked, b.A.Write("v"))
 	received := b.look(b.B).Link.Received
-	require.ErrorIs(b, b.B.Server().Follow(b.ctx(), b.A.Place()), promote.ErrNotYet)
+	require.ErrorIs(b, b.B.Server().Follow(b.ctx(), b.A.Place(), topology.LinkTLS{}), promote.ErrNotYet)
 	require.ErrorIs(b, b.B.Server().ForgetSource(b.ctx()), promote.ErrNotYet)
 	kept := b.look(b.B)
 	require.NotNil(b, kept.Link)
@@ -76,7 +76,7 @@ func relayLogIsKept(b *bench) {
 	b.ok(b.B.Server().ForgetSource(b.ctx()))
 	assert.Nil(b, b.look(b.B).Link)
 	assert.True(b, b.B.Visible("v"))
-	b.ok(b.B.Server().Follow(b.ctx(), b.A.Place()))
+	b.ok(b.B.Server().Follow(b.ctx(), b.A.Place(), topology.LinkTLS{}))
 	b.eventually(b.B, "it should follow A", func(f topology.Facts) bool { return f.Link != nil && f.Link.IO == topology.On })
 	b.becomes(Acked, b.A.Write("w"))
 }
@@ -96,7 +96,7 @@ func opensAttached(b *bench) {
 	assert.Nil(b, b.look(b.B).Link)
 	b.becomes(Acked, b.B.Write("x"))
 	b.ok(b.A.Server().SetSourceSemiSync(b.ctx(), 0))
-	b.ok(b.A.Server().Follow(b.ctx(), b.B.Place()))
+	b.ok(b.A.Server().Follow(b.ctx(), b.B.Place(), topology.LinkTLS{}))
 	b.sees(b.A, "x")
 	assert.True(b, b.look(b.A).Executed.Minus(b.look(b.B).Executed).Empty(), "a switchover leaves nothing errant")
 }
@@ -107,7 +107,7 @@ func ownComesRound(b *bench) {
 	b.opened()
 	b.B.StopApplier()
 	b.ok(b.A.Server().SetSourceSemiSync(b.ctx(), 0))
-	b.ok(b.A.Server().Follow(b.ctx(), b.C.Place()))
+	b.ok(b.A.Server().Follow(b.ctx(), b.C.Place(), topology.LinkTLS{}))
 	b.becomes(Acked, b.B.Write("w"))
 	b.sees(b.A, "w")
 	assert.Never(b, func() bool { // it would come now
@@ -182,7 +182,7 @@ func repeated(b *bench) {
 		{"stop receiver", b.C.Server().StopReceiver},
 		{"start receiver", b.C.Server().StartReceiver},
 		{"start applier", b.C.Server().StartApplier},
-		{"follow", func(ctx context.Context) error { return b.C.Server().Follow(ctx, b.B.Place()) }},
+		{"follow", func(ctx context.Context) error { return b.C.Server().Follow(ctx, b.B.Place(), topology.LinkTLS{}) }},
 		{"forget source", b.C.Server().ForgetSource},
 		{"stop receiver without a link", b.C.Server().StopReceiver},
 		{"replica semi-sync on", func(ctx context.Context) error { return b.C.Server().SetReplicaSemiSync(ctx, true) }},
@@ -223,7 +223,7 @@ func unreachable(b *bench) {
 	assert.ErrorIs(b, s.StopReceiver(ctx), promote.ErrUnreachable)
 	assert.ErrorIs(b, s.StartReceiver(ctx), promote.ErrUnreachable)
 	assert.ErrorIs(b, s.StartApplier(ctx), promote.ErrUnreachable)
-	assert.ErrorIs(b, s.Follow(ctx, b.A.Place()), promote.ErrUnreachable)
+	assert.ErrorIs(b, s.Follow(ctx, b.A.Place(), topology.LinkTLS{}), promote.ErrUnreachable)
 	assert.ErrorIs(b, s.ForgetSource(ctx), promote.ErrUnreachable)
 	assert.ErrorIs(b, s.SetSuperReadOnly(ctx, false), promote.ErrUnreachable)
 	assert.ErrorIs(b, s.SetOffline(ctx, false), promote.ErrUnreachable)

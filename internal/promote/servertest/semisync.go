@@ -108,7 +108,7 @@ func bootsClosed(b *bench) {
 // twice; the next commit, once acknowledged, releases all before it.
 func lateAcker(b *bench) {
 	b.caughtUp(b.C, b.B)
-	b.ok(b.C.Server().Follow(b.ctx(), b.A.Place()))
+	b.ok(b.C.Server().Follow(b.ctx(), b.A.Place(), topology.LinkTLS{}))
 	b.eventually(b.C, "it should follow A", func(f topology.Facts) bool { return f.Link != nil && f.Link.IO == topology.On })
 	b.revoke(b.B)
 	write := b.waiting(b.A, "v")
@@ -136,7 +136,7 @@ func revokedThenThawed(b *bench) {
 
 func asyncRunsAhead(b *bench) {
 	b.caughtUp(b.C, b.B)
-	b.ok(b.C.Server().Follow(b.ctx(), b.A.Place()))
+	b.ok(b.C.Server().Follow(b.ctx(), b.A.Place(), topology.LinkTLS{}))
 	b.eventually(b.C, "it should follow A", func(f topology.Facts) bool {
 		return f.Link != nil && f.Link.IO == topology.On && f.Link.SourceAddr == b.A.Place().Addr()
 	})

@@ -1,0 +1,31 @@
+package promote
+
+import (
+	"context"
+	"fmt"
+)
+
+// killed has the guard kill mysqld. For a fence that is the better way: statements would commit what waits there, while
+// the next start takes it back. The SQL fence follows unless the kill is certain.
+func killed(ctx context.Context, s stepContext) (string, error) {
+	info, server, err := s.named(s.step.Server)
+	if err != nil {
+		return "", err
+	}
+	done := "failoverd killed mysqld on " + info.Name + " through its guard"
+	if s.plan.Kind != Fence {
+		return done, s.Kill(ctx, info, s.plan.Why)
+	}
+	if facts, err := server.Look(ctx); err == nil && facts.SuperReadOnly { // it restarted since the plan was made
+		return fenced(ctx, s)
+	}
+	if err := s.Kill(ctx, info, s.plan.Why); err != nil {
+		_, failed := fenced(ctx, s)
+		return fmt.Sprintf("not killed (%v): fenced by SQL", err), failed
+	}
+	if facts, err := server.Look(ctx); err == nil && facts.Open() {
+		_, failed := fenced(ctx, s)
+		return "still took writes after its guard reported the kill: fenced by SQL", failed
+	}
+	return done, nil
+}

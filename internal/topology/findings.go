@@ -1,0 +1,81 @@
+package topology
+
+import "slices"
+
+// Findings are what the journal keeps of the servers' facts, because it must outlast a leader, a restart of the server or
+// the death of the master.
+type Findings struct {
+	// Servers has the servers of which something is new, by name.
+	Servers       map[string]ServerFindings `json:"servers,omitempty"`
+	UnknownAckers []string                  `json:"unknownAckers,omitempty"`
+	Outsiders     []string                  `json:"outsiders,omitempty"`
+}
+
+// ServerFindings are the fields of Server with the same names. Suspect is set only when the doubt is new.
+type ServerFindings struct {
+	Barred  Role       `json:"barred,omitempty"`
+	Suspect *Suspicion `json:"suspect,omitempty"`
+	LinkTLS LinkTLS    `json:"linkTLS,omitzero"`
+}
+
+// Findings returns them, and whether the journal lacks any.
+func (p *Assessment) Findings() (_ Findings, news bool) {
+	out := Findings{UnknownAckers: p.unknownAckers(), Outsiders: p.outsiderNames()}
+	for _, e := range p.servers {
+		if e.facts == noFacts {
+			continue
+		}
+		was := ServerFindings{Barred: e.server.Barred, LinkTLS: e.server.LinkTLS}
+		now := ServerFindings{LinkTLS: was.LinkTLS}
+		for _, u := range e.unmet {
+			now.Barred |= u.Bars
+		}
+		if e.server.Suspect == nil {
+			now.Suspect = e.suspect
+		}
+		if link := e.facts.Link; link != nil && link.TLS.On && link.IO == On && e.server.Standing == In && e.server.Seat != Master {
+			now.LinkTLS = link.TLS
+		}
+		if now != was {
+			if out.Servers == nil {
+				out.Servers = map[string]ServerFindings{}
+			}
+			out.Servers[e.server.Name] = now
+		}
+	}
+	return out, len(out.Servers) > 0 || !slices.Equal(out.UnknownAckers, p.Chain.UnknownAckers) || !slices.Equal(out.Outsiders, p.Chain.Outsiders)
+}
+
+// outsiderNames are the replicas outside the inventory, as they were when the master was last seen.
+func (p *Assessment) outsiderNames() []string {
+	if p.seen[p.master.Name].facts == nil {
+		return p.Chain.Outsiders
+	}
+	var names []string
+	for _, o := range p.Outsiders() {
+		names = append(names, o.String())
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// LeftOutside says what a promotion leaves to people, empty for nothing.
+func (p *Assessment) LeftOutside() string {
+	text := ""
+	if names := p.outsiderNames(); len(names) > 0 {
+		text += ". Not in the inventory, and neither moved nor checked for rows that the new master lacks: " + join(names)
+	}
+	if channels := p.OutsideChannels(); channels != "" {
+		text += ". The new master does not get " + channels + " of " + p.master.Name
+	}
+	return text
+}
+
+// TLSFor is the least TLS that a new link of the named server has: what its last link had. A server that never had one
+// encrypts if any other does; their files may not exist on its host.
+func (c Chain) TLSFor(name string) LinkTLS {
+	if s, _ := c.Server(name); s.LinkTLS.On {
+		return s.LinkTLS
+	}
+	return LinkTLS{On: slices.ContainsFunc(c.Servers, func(s Server) bool { return s.LinkTLS.On })}
+}

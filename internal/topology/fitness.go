@@ -1,0 +1,207 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Fitness is the table of requirements applied to the servers of a chain. Rules, steps and doctor all ask it.
+type Fitness struct {
+	chain   *Chain
+	servers []examined
+}
+
+type examined struct {
+	subject
+	unmet []Unmet
+}
+
+// Unmet is a requirement that a server fails, and what follows from that.
+type Unmet struct {
+	Requirement string `json:"requirement"`
+	Found       string `json:"found"`
+	Mend        string `json:"mend"`
+	Bars        Role   `json:"bars,omitempty"`
+	Weakens     Role   `json:"weakens,omitempty"`
+	row         *Requirement
+}
+
+// String names the requirement and what was found.
+func (u Unmet) String() string { return u.Requirement + ": " + u.Found }
+
+// Suspicion says that a server may lack rows although it has their GTIDs, or that a comparison proved a difference. It
+// lasts until the data is compared and found equal, or replaced.
+type Suspicion struct {
+	// Requirement is the one that was not met, here or at a server that this one got data from.
+	Requirement string    `json:"requirement,omitempty"`
+	Why         string    `json:"why"`
+	Since       time.Time `json:"since,omitzero"`
+	Differs     bool      `json:"differs,omitempty"`
+}
+
+// Inherited is the doubt about a server that got data from the suspected one; how says in which way.
+func (s *Suspicion) Inherited(how string) *Suspicion {
+	if s == nil {
+		return nil
+	}
+	return &Suspicion{Requirement: s.Requirement, Why: how + ", which may lack rows"}
+}
+
+// noFacts stands for a server that was not seen. It fails only what the journal knows.
+var noFacts = &Facts{}
+
+// Fitness judges the servers by these facts, which are by name.
+func (c Chain) Fitness(facts map[string]Facts) *Fitness {
+	return newFitness(&c, func(name string) *Facts {
+		if f, known := facts[name]; known {
+			return &f
+		}
+		return nil
+	})
+}
+
+func newFitness(c *Chain, factsOf func(name string) *Facts) *Fitness {
+	f := &Fitness{chain: c, servers: make([]examined, len(c.Servers))}
+	for i := range c.Servers {
+		s := &c.Servers[i]
+		f.servers[i].subject = subject{fitness: f, server: s, facts: noFacts}
+		if facts := factsOf(s.Name); facts != nil {
+			f.servers[i].facts = facts
+		}
+	}
+	for i := range f.servers {
+		e := &f.servers[i]
+		e.suspect = f.suspicion(e, len(f.servers))
+		for j := range Requirements {
+			r := &Requirements[j]
+			if r.Bars|r.Weakens != 0 && (!r.SemiSync || c.Policy.Durability == SemiSync) && !r.check.met(e.subject) {
+				e.unmet = append(e.unmet, e.failing(r))
+			}
+		}
+	}
+	return f
+}
+
+func (e *examined) failing(r *Requirement) Unmet {
+	u := Unmet{Requirement: r.Name, Found: r.check.found(e.subject), Mend: r.MendAt(e.fitness.chain.Product, e.server.Name),
+		Bars: r.Bars, Weakens: r.Weakens, row: r}
+	if r.Name == ReqCompleteData {
+		if i := slices.IndexFunc(Requirements, func(cause Requirement) bool { return cause.Name == e.suspect.Requirement }); i >= 0 {
+			u.Bars = Requirements[i].Bars
+		}
+	}
+	return u
+}
+
+// MendAt is Mend with the names filled in.
+func (r Requirement) MendAt(product, server string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(r.Mend, " SERVER", " "+server), "PRODUCT", product)
+}
+
+// suspicion follows the server's links upwards, for at most so many hops. The master's data is the chain's by definition.
+func (f *Fitness) suspicion(e *examined, hops int) *Suspicion {
+	switch {
+	case e.server.Seat == Master || hops == 0:
+		return nil
+	case e.server.Suspect != nil || e.facts.Link == nil:
+		return e.server.Suspect
+	}
+	if r := e.skips(InApplier); r != nil {
+		return &Suspicion{Requirement: r.Name, Why: "it replicated with " + r.check.found(e.subject)}
+	}
+	source := f.sourceOf(e.facts)
+	if source == nil {
+		return nil
+	}
+	if r := source.skips(InBinaryLog); r != nil {
+		return &Suspicion{Requirement: r.Name, Why: fmt.Sprintf("it replicated from %s, which had %s", source.server.Name, r.check.found(source.subject))}
+	}
+	if theirs := f.suspicion(source, hops-1); theirs != nil {
+		return theirs.Inherited("it replicated from " + source.server.Name)
+	}
+	return nil
+}
+
+func (e *examined) skips(where Skipping) *Requirement {
+	for i := range Requirements {
+		if r := &Requirements[i]; r.Skips == where && !r.check.met(e.subject) {
+			return r
+		}
+	}
+	return nil
+}
+
+// sourceOf is the server of the chain that the link leads to, nil for none.
+func (f *Fitness) sourceOf(facts *Facts) *examined {
+	if i := f.chain.sourceIndex(facts.Link); i >= 0 {
+		return &f.servers[i]
+	}
+	return nil
+}
+
+func (f *Fitness) of(name string) *examined {
+	for i := range f.servers {
+		if f.servers[i].server.Name == name {
+			return &f.servers[i]
+		}
+	}
+	return nil
+}
+
+// Check tests one row at the named server, also a row without roles. known is false when the facts do not tell.
+func (f *Fitness) Check(r Requirement, name string) (found string, met, known bool) {
+	e := f.of(name)
+	if e == nil || r.check.met == nil {
+		return "", false, false
+	}
+	return r.check.found(e.subject), r.check.met(e.subject), true
+}
+
+// Unmet are the requirements with roles that the named server fails.
+func (f *Fitness) Unmet(name string) []Unmet {
+	if e := f.of(name); e != nil {
+		return e.unmet
+	}
+	return nil
+}
+
+func (f *Fitness) first(name string, fits func(Unmet) bool) *Unmet {
+	unmet := f.Unmet(name)
+	if i := slices.IndexFunc(unmet, fits); i >= 0 {
+		return &unmet[i]
+	}
+	return nil
+}
+
+// Barred is why the named server may not have one of these roles, nil when it may have them all.
+func (f *Fitness) Barred(name string, roles Role) *Unmet {
+	return f.first(name, func(u Unmet) bool { return u.Bars.Has(roles) })
+}
+
+// Unable is Barred without what may be overlooked as a last resort.
+func (f *Fitness) Unable(name string, roles Role) *Unmet {
+	return f.first(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.row.Strict })
+}
+
+// Fails says whether the named server fails the named requirement.
+func (f *Fitness) Fails(name, requirement string) bool {
+	return f.first(name, func(u Unmet) bool { return u.Requirement == requirement }) != nil
+}
+
+// weak is why the product is not protected while the named server has one of these roles.
+func (f *Fitness) weak(name string, roles Role) *Unmet {
+	return f.first(name, func(u Unmet) bool { return (u.Bars | u.Weakens).Has(roles) && u.Requirement != ReqPromote })
+}
+
+// Untrusted is why no transaction may be taken from the named server, not even once for a failover: it may have GTIDs
+// without their rows, or does not log them. A delay is no reason.
+func (f *Fitness) Untrusted(name string) *Unmet {
+	return f.first(name, func(u Unmet) bool { return u.Bars&inChain == inChain })
+}
+
+// Refusal says in a sentence that the server may not have the role, why, and what helps.
+func (u Unmet) Refusal(server string, role Role) string {
+	return fmt.Sprintf("%s may not be %s (%s). To change that: %s", server, role, u, u.Mend)
+}

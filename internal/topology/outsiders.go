@@ -1,0 +1,125 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Outsider is a replica, or another reader of the binary log, that is connected to a server of the chain and is not in
+// the inventory.
+type Outsider struct {
+	Replica
+	// Source is the server that it reads from.
+	Source string
+}
+
+// String names it and its source.
+func (o Outsider) String() string { return fmt.Sprintf("%s (replica of %s)", o.Host, o.Source) }
+
+// Remedy says how its acknowledgements are ended.
+func (o Outsider) Remedy() string {
+	return fmt.Sprintf("at %s run SET PERSIST rpl_semi_sync_replica_enabled = OFF; STOP REPLICA IO_THREAD; START REPLICA IO_THREAD. "+
+		"If that host is gone, run KILL %d at %s", o.Host, o.Session, o.Source)
+}
+
+// Outsiders are those of all servers that take part.
+func (f *Fitness) Outsiders() []Outsider {
+	var out []Outsider
+	for _, e := range f.servers {
+		for _, r := range e.facts.Replicas {
+			if f.member(r) == nil && !f.Fails(e.server.Name, ReqForeignData) {
+				out = append(out, Outsider{r, e.server.Name})
+			}
+		}
+	}
+	return out
+}
+
+// member is the server of the chain that the replica is, nil for none.
+func (f *Fitness) member(r Replica) *Server {
+	for _, e := range f.servers {
+		unseen := e.server.UUID == "" && e.facts == noFacts
+		if r.UUID != "" && (r.UUID == e.server.UUID || r.UUID == e.facts.UUID) || unseen && r.Host == e.server.Host {
+			return e.server
+		}
+	}
+	return nil
+}
+
+// sourceIndex is which of the servers the link leads to, by UUID or address; -1 for none.
+func (c *Chain) sourceIndex(link *Link) int {
+	if link == nil {
+		return -1
+	}
+	byUUID := slices.IndexFunc(c.Servers, func(s Server) bool { return s.UUID != "" && s.UUID == link.SourceUUID })
+	if byUUID >= 0 && link.IO == On { // else the UUID may be that of an earlier source
+		return byUUID
+	}
+	if i := slices.IndexFunc(c.Servers, func(s Server) bool { return s.Addr() == link.SourceAddr }); i >= 0 {
+		return i
+	}
+	return byUUID
+}
+
+// FedFromOutside says that the server's unnamed channel is a person's: it leads out of the chain, at the master or at a
+// server that left rotation. failoverd leaves such a link alone.
+func (c *Chain) FedFromOutside(s Server, f *Facts) bool {
+	return f.Link != nil && (s.Seat == Master && c.Attached != s.Name || s.Standing != In) && c.sourceIndex(f.Link) < 0
+}
+
+// outsideChannels names the server's channels that failoverd does not manage, empty for none.
+func (c *Chain) outsideChannels(s Server, f *Facts) string {
+	switch {
+	case len(f.Channels) > 0:
+		return "channel " + join(f.Channels)
+	case c.FedFromOutside(s, f):
+		return "a channel from " + f.Link.SourceAddr
+	}
+	return ""
+}
+
+// OutsideChannels names the master's channels from servers outside the chain, empty for none.
+func (f *Fitness) OutsideChannels() string {
+	master := f.of(f.chain.Master())
+	if master == nil {
+		return ""
+	}
+	return f.chain.outsideChannels(*master.server, master.facts)
+}
+
+// unknownAcker is a semi-sync client of a server in rotation that no failover could stop.
+func unknownAcker(p *Assessment) (found, bool) {
+	if p.Chain.Policy.Durability != SemiSync {
+		return found{}, false
+	}
+	for _, o := range p.Outsiders() {
+		if s := p.seen[o.Source]; o.SemiSync && s.up() && s.server.Standing == In && s.server.Seat != Dump {
+			return found{server: o.Source, why: fmt.Sprintf("%s has semi-sync on and is not in the inventory: a write that only it "+
+				"acknowledged would be lost in a failover. Add it to the inventory, or %s", o, o.Remedy())}, true
+		}
+	}
+	// The count is all that watchers of earlier releases tell.
+	if mf := p.masterFacts(); mf != nil && mf.Source.Clients > max(len(p.Chain.Ackers), len(mf.Replicas)) {
+		return found{server: p.master.Name, why: fmt.Sprintf("%s has %d semi-sync clients, and only {%s} may acknowledge: "+
+			"SHOW REPLICAS there lists them", p.master.Name, mf.Source.Clients, join(p.Chain.Ackers))}, true
+	}
+	return found{}, false
+}
+
+// unknownAckers are the hosts outside the inventory that acknowledged for the master when it was last seen.
+func (p *Assessment) unknownAckers() []string {
+	switch {
+	case p.Chain.Policy.Durability != SemiSync:
+		return nil
+	case p.seen[p.master.Name].facts == nil:
+		return p.Chain.UnknownAckers
+	}
+	var hosts []string
+	for _, o := range p.Outsiders() {
+		if o.SemiSync && o.Source == p.master.Name {
+			hosts = append(hosts, o.Host)
+		}
+	}
+	slices.Sort(hosts)
+	return hosts
+}

@@ -1,0 +1,172 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// check tests a requirement. It runs at every tick, so the text is made only when somebody reads it.
+type check struct {
+	met   func(subject) bool
+	found func(subject) string
+}
+
+// subject is the server that a check is about.
+type subject struct {
+	fitness *Fitness
+	server  *Server
+	facts   *Facts
+	suspect *Suspicion
+}
+
+// hasSettings says that the facts have all variables that exist at the server.
+func (s subject) hasSettings() bool { return s.facts.Settings["gtid_mode"] != "" }
+
+// variable is met by a variable that the facts do not hold.
+func variable(name string, good func(value string) bool) check {
+	return check{
+		met: func(s subject) bool {
+			value, known := s.facts.Settings[name]
+			return !known || good(value)
+		},
+		found: func(s subject) string { return name + " = " + s.facts.Settings[name] },
+	}
+}
+
+func setting(name string, right ...string) check {
+	return variable(name, func(value string) bool { return slices.Contains(right, strings.ToUpper(value)) })
+}
+
+func number(name string, good func(uint64) bool) check {
+	return variable(name, func(value string) bool {
+		n, err := strconv.ParseUint(value, 10, 64)
+		return err == nil && good(n)
+	})
+}
+
+// lacks is met when the function finds no fault.
+func lacks(fault func(subject) string) check {
+	return check{func(s subject) bool { return fault(s) == "" }, func(s subject) string { return cmp.Or(fault(s), "none") }}
+}
+
+func not(fault string, has func(*Facts) bool) check {
+	return lacks(func(s subject) string {
+		if has(s.facts) {
+			return fault
+		}
+		return ""
+	})
+}
+
+// whileWaiting holds for a server whose commits wait for acknowledgements.
+func whileWaiting(all ...check) check {
+	return lacks(func(s subject) string {
+		for _, c := range all {
+			if s.facts.Source.Enabled && !c.met(s) {
+				return c.found(s)
+			}
+		}
+		return ""
+	})
+}
+
+// plugin is met when the plugin's variable exists. The same plugin under the name that it had before 8.0.26 has to go first.
+func plugin(name, old string) check {
+	met := func(s subject) bool {
+		_, installed := s.facts.Settings[name]
+		return installed || !s.hasSettings()
+	}
+	return check{met, func(s subject) string {
+		if met(s) {
+			return "installed"
+		}
+		if _, ok := s.facts.Settings[old]; ok {
+			return "installed under its old name: UNINSTALL PLUGIN " + strings.TrimSuffix(old, "_enabled") + " first"
+		}
+		return "not installed"
+	}}
+}
+
+// ofLink is met by a server without a source.
+func ofLink(met func(*Link) bool, found func(*Link) string) check {
+	return check{func(s subject) bool { return s.facts.Link == nil || met(s.facts.Link) }, func(s subject) string {
+		if s.facts.Link == nil {
+			return "no source"
+		}
+		return found(s.facts.Link)
+	}}
+}
+
+// distinct blames the less important of two servers with the same value.
+func distinct[T comparable](name string, of func(*Facts) T) check {
+	rank := func(s *Server) int {
+		if s.Standing != In {
+			return len(seatOrder)
+		}
+		return slices.Index(seatOrder, s.Seat)
+	}
+	return lacks(func(s subject) string {
+		var unknown T
+		value := of(s.facts)
+		for _, other := range s.fitness.servers {
+			if other.server == s.server || value == unknown || of(other.facts) != value {
+				continue
+			}
+			if cmp.Or(rank(other.server)-rank(s.server), strings.Compare(other.server.Name, s.server.Name)) < 0 {
+				return fmt.Sprintf("%s = %v, as %s", name, value, other.server.Name)
+			}
+		}
+		return ""
+	})
+}
+
+var seatOrder = []Seat{Master, Candidate, Slave, Dump}
+
+func suspected(differs bool) check {
+	return lacks(func(s subject) string {
+		if s.suspect == nil || s.suspect.Differs != differs {
+			return ""
+		}
+		return cmp.Or(s.suspect.Why, "its data is doubted")
+	})
+}
+
+// filters are the replication filters: what is left of Partial without the entries that have rows of their own.
+func (f *Facts) filters() []string {
+	return slices.DeleteFunc(without(f.Partial, f.Unlogged), func(entry string) bool {
+		name, _, _ := strings.Cut(entry, " ")
+		_, isSetting := f.Settings[name]
+		return isSetting
+	})
+}
+
+// emptied finds a replica with a new data directory. An emptied master has rules of its own.
+func (s subject) emptied() string {
+	if s.server.Seat == Master || s.facts == noFacts || !s.fitness.chain.Emptied(*s.server, *s.facts) {
+		return ""
+	}
+	return "it has none of the chain's data"
+}
+
+// foreign finds a server that has databases, and neither a transaction nor a source in common with the chain.
+func (s subject) foreign() string {
+	f, chain := s.facts, s.fitness.chain
+	if s.server.Seat == Master || len(f.Databases) == 0 && !f.Unsurveyed || s.fitness.sourceOf(f) != nil || f.losesData() {
+		return ""
+	}
+	held, master := f.Held(), s.fitness.of(chain.Master())
+	if master == nil || s.server.Standing == Quarantined && !f.Open() && held.WithoutServer(f.UUID).Empty() { // a restore is under way
+		return ""
+	}
+	history := chain.HighWater.Union(chain.Opened).Union(master.facts.Executed)
+	if history.Empty() && (master.facts == noFacts || held.Empty()) || !held.Common(history).Empty() || !held.OfServer(master.server.UUID).Empty() {
+		return ""
+	}
+	if len(f.Databases) == 0 {
+		return "it has no transaction of this chain, and its databases are not known yet"
+	}
+	return "it has the databases " + join(f.Databases) + " and no transaction of this chain"
+}

@@ -1,0 +1,233 @@
+package topology
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// Requirement is one thing that a server must be. The rules and doctor go by the same rows.
+type Requirement struct {
+	Name string
+	// Why is the reason for it. Mend is the SQL for root, the line for my.cnf or the command that meets it.
+	Why, Mend string
+	// Error says that doctor reports a failure as an error at every server, whatever its roles are.
+	Error bool
+	// Bars are the roles that a server which fails is not given. It acknowledges all the same while no other server can,
+	// unless Strict is set. Either way the product is not protected.
+	Bars   Role
+	Strict bool
+	// Weakens are the roles in which a server that fails leaves the product unprotected. Others are preferred for them.
+	Weakens Role
+	// SemiSync limits Bars and Weakens to products with semi-sync.
+	SemiSync bool
+	// Essential says that a server which fails cannot take part at all: failoverd sends it no statement but its probes.
+	Essential bool
+	// Skips says where rows go missing without a trace in the GTIDs. Whoever may lack them is doubted from then on.
+	Skips Skipping
+	// check is zero where the watchers' facts do not tell: doctor alone finds out, and no role depends on it.
+	check check
+}
+
+// Skipping is a place at which rows are left out.
+type Skipping int
+
+// The places.
+const (
+	InApplier   Skipping = iota + 1 // the server lacks them, once it replicates
+	InBinaryLog                     // its replicas lack them
+)
+
+// The requirements that code refers to.
+const (
+	ReqForeignData  = "foreign-data"
+	ReqHasData      = "has-data"
+	ReqCompleteData = "complete-data"
+	ReqSameData     = "same-data"
+	ReqPromote      = "promote"
+)
+
+const (
+	inChain   = AsMaster | AsAcker | AsSource // the roles that pass transactions on
+	holdsData = inChain | AsDonor
+	commits   = AsMaster | AsAcker // the roles that an acknowledged write depends on
+)
+
+// semiSyncForever is what failoverd sets as the timeout, in milliseconds: 11 days.
+const semiSyncForever = 1_000_000_000
+
+// Requirements is the table. A row without roles is advice, or a state that a rule repairs.
+var Requirements = append([]Requirement{
+	{Name: "performance-schema", Error: true, Essential: true, Bars: AnyRole, Strict: true,
+		Why:  "replication is observed through it",
+		Mend: "my.cnf: performance_schema = ON, then restart", check: setting("performance_schema", "ON", "1")},
+	{Name: "gtid-mode", Error: true, Essential: true, Bars: AnyRole, Strict: true,
+		Why:  "promotion compares servers by their GTID sets",
+		Mend: "my.cnf: gtid_mode = ON (online: OFF_PERMISSIVE, ON_PERMISSIVE, ON on every server in turn)", check: setting("gtid_mode", "ON")},
+	{Name: "gtid-consistency", Error: true, // gtid_mode is not ON without it
+		Why:  "statements that cannot be logged with one GTID would break replication",
+		Mend: "SET PERSIST enforce_gtid_consistency = ON", check: setting("enforce_gtid_consistency", "ON")},
+	{Name: ReqForeignData, Error: true, Essential: true, Bars: AnyRole, Strict: true,
+		Why:   "a server that shares no history with the chain may belong to somebody else",
+		Mend:  `check the address; if nobody needs the data: "failoverd rebuild PRODUCT SERVER --accept-data-loss --reason TEXT"`,
+		check: lacks(subject.foreign)},
+	{Name: ReqHasData, Bars: AnyRole, Strict: true,
+		Why:  "replication does not bring everything back to an emptied server",
+		Mend: `failoverd clones it in mode auto; else "failoverd rebuild PRODUCT SERVER"`, check: lacks(subject.emptied)},
+	{Name: "log-bin", Error: true, Bars: inChain,
+		Why:  "every server may become the master",
+		Mend: "my.cnf: log_bin = binlog, then restart", check: setting("log_bin", "ON", "1")},
+	{Name: "log-replica-updates", Error: true, Bars: inChain,
+		Why:  "a replica must pass on what it received",
+		Mend: "my.cnf: log_replica_updates = ON, then restart", check: setting("log_replica_updates", "ON", "1")},
+	{Name: "binlog-format", Error: true, Weakens: commits,
+		Why:  "only row events replay to the same data",
+		Mend: "SET PERSIST binlog_format = ROW", check: setting("binlog_format", "ROW")},
+	{Name: "server-id", Error: true, Bars: inChain, Strict: true,
+		Why:  "replication refuses servers without an id of their own",
+		Mend: "SET PERSIST server_id = <a number that no other server of the chain has>",
+		check: check{
+			met:   func(s subject) bool { return s.facts.ServerID != 0 || !s.hasSettings() },
+			found: func(s subject) string { return fmt.Sprint(s.facts.ServerID) }}},
+	{Name: "distinct-server-id", Error: true, Bars: AnyRole, Strict: true,
+		Why:  "a replica ignores what carries its own server id",
+		Mend: "SET PERSIST server_id = <another number>", check: distinct("server_id", func(f *Facts) uint32 { return f.ServerID })},
+	{Name: "distinct-server-uuid", Error: true, Essential: true, Bars: AnyRole, Strict: true,
+		Why:   "GTIDs name the server by its UUID, and two addresses with one UUID may be one server",
+		Mend:  "check the address; else stop mysqld, delete auto.cnf from its data directory, start it",
+		check: distinct("server_uuid", func(f *Facts) string { return f.UUID })},
+	{Name: "semi-sync-source", Error: true, Bars: AsMaster, Strict: true, SemiSync: true,
+		Why:   "acknowledged writes are on two servers only with semi-sync",
+		Mend:  "INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'",
+		check: plugin("rpl_semi_sync_source_enabled", "rpl_semi_sync_master_enabled")},
+	{Name: "semi-sync-replica", Error: true, Bars: AsAcker, Strict: true, SemiSync: true,
+		Why:   "acknowledged writes are on two servers only with semi-sync",
+		Mend:  "INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so'",
+		check: plugin("rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled")},
+	{Name: "sync-binlog", Error: true, Weakens: commits, SemiSync: true,
+		Why:  "otherwise a power cut can take acknowledged commits out of the binary log",
+		Mend: "SET PERSIST sync_binlog = 1", check: setting("sync_binlog", "1")},
+	{Name: "flush-log-at-commit", Error: true, Weakens: commits, SemiSync: true,
+		Why:  "otherwise a power cut can take back acknowledged commits",
+		Mend: "SET PERSIST innodb_flush_log_at_trx_commit = 1", check: setting("innodb_flush_log_at_trx_commit", "1")},
+	{Name: "sync-relay-log", Weakens: AsAcker, SemiSync: true,
+		Why:  "otherwise a power cut can take acknowledged writes out of the relay log, which can be their only copy",
+		Mend: "SET PERSIST sync_relay_log = 1", check: setting("sync_relay_log", "1")},
+	{Name: "relay-log-recovery", Error: true, Weakens: AsAcker, SemiSync: true,
+		Why:  "otherwise a start throws away what was received and not executed, which can be the only copy of acknowledged writes",
+		Mend: "my.cnf: relay_log_recovery = OFF, then restart", check: setting("relay_log_recovery", "OFF", "0")},
+	{Name: "semi-sync-lossless", Error: true, Weakens: AsMaster, SemiSync: true,
+		Why: "with semi-sync on, no commit may be acknowledged or seen that is on the master alone",
+		Mend: "SET GLOBAL rpl_semi_sync_source_timeout = 1000000000, GLOBAL rpl_semi_sync_source_wait_no_replica = ON, " +
+			"GLOBAL rpl_semi_sync_source_wait_point = AFTER_SYNC",
+		check: whileWaiting(number("rpl_semi_sync_source_timeout", func(ms uint64) bool { return ms >= semiSyncForever }),
+			setting("rpl_semi_sync_source_wait_no_replica", "ON", "1"), setting("rpl_semi_sync_source_wait_point", "AFTER_SYNC"))},
+	{Name: "binlog-error-action", Error: true, Bars: holdsData,
+		Why:  "otherwise commits go on when the binary log cannot be written, and no other server gets them",
+		Mend: "SET PERSIST binlog_error_action = ABORT_SERVER", check: setting("binlog_error_action", "ABORT_SERVER")},
+	{Name: "replica-exec-mode", Bars: holdsData, Skips: InApplier,
+		Why:  "otherwise a change whose row is missing or there already is passed over without an error",
+		Mend: `SET PERSIST replica_exec_mode = STRICT, then "failoverd verify PRODUCT"`, check: setting("replica_exec_mode", "STRICT")},
+	{Name: "replica-skip-errors", Bars: holdsData, Skips: InApplier,
+		Why:   "what fails with these errors is left out, and counts as executed",
+		Mend:  `take replica_skip_errors out of my.cnf, restart, then "failoverd verify PRODUCT"`,
+		check: setting("replica_skip_errors", "OFF", "")},
+	{Name: "filters", Bars: AnyRole, Skips: InApplier,
+		Why:   "a replication filter leaves rows out, and their GTIDs count as executed",
+		Mend:  `remove the filter (my.cnf, CHANGE REPLICATION FILTER), then "failoverd verify PRODUCT"`,
+		check: lacks(func(s subject) string { return join(s.facts.filters()) })},
+	{Name: "binlog-filters", Bars: holdsData, Skips: InBinaryLog,
+		Why:   "what a server leaves out of its binary log reaches no replica",
+		Mend:  `take binlog_do_db and binlog_ignore_db out of my.cnf, restart, then "failoverd verify PRODUCT"`,
+		check: lacks(func(s subject) string { return join(s.facts.Unlogged) })},
+	{Name: ReqCompleteData, Bars: AnyRole, // it stays a reader if the cause of the doubt allows that
+		Why:  "equal GTID sets do not prove equal data",
+		Mend: `"failoverd verify PRODUCT" compares the data, "failoverd rebuild PRODUCT SERVER" replaces it`, check: suspected(false)},
+	{Name: ReqSameData, Error: true, Bars: AnyRole,
+		Why:  "a replica must have the master's data",
+		Mend: `"failoverd rebuild PRODUCT SERVER", or repair the rows and run "failoverd verify PRODUCT"`, check: suspected(true)},
+	{Name: ReqPromote, Bars: commits, Strict: true,
+		Why:  "the inventory keeps this server from being promoted",
+		Mend: "change its key promote in the inventory",
+		check: check{
+			met:   func(s subject) bool { return s.server.Promote != PromoteNever || s.server.Seat == Master },
+			found: func(s subject) string { return "promote: " + string(s.server.Promote) }}},
+	{Name: "control-account", Error: true, Weakens: commits,
+		Why:  "a failover needs the control account",
+		Mend: `"failoverd doctor PRODUCT" prints the SQL that repairs it`, check: lacks(func(s subject) string { return s.facts.Denied.Control })},
+	{Name: "replication-account", Error: true, Weakens: commits,
+		Why:   "every server must be able to become the others' source",
+		Mend:  `"failoverd doctor PRODUCT" prints the SQL that repairs it`,
+		check: lacks(func(s subject) string { return s.facts.Denied.Replication })},
+	{Name: "boots-closed", Error: true, Weakens: commits, SemiSync: true,
+		Why:   "a server must start read-only, until failoverd has checked it",
+		Mend:  "SET PERSIST_ONLY super_read_only = ON",
+		check: not("super_read_only = OFF at the next start", func(f *Facts) bool { return f.BootsOpen })},
+	{Name: "boots-unarmed", Error: true, Weakens: AsAcker, SemiSync: true,
+		Why:   "a server that restarts must not acknowledge commits before failoverd has checked it",
+		Mend:  "SET PERSIST_ONLY rpl_semi_sync_replica_enabled = OFF",
+		check: not("rpl_semi_sync_replica_enabled = ON at the next start", func(f *Facts) bool { return f.BootsArmed })},
+	{Name: "one-channel", Error: true, Bars: AsSource | AsDonor,
+		Why:   "failoverd knows one source per server, and moves no other channel",
+		Mend:  "STOP REPLICA FOR CHANNEL '<name>'; RESET REPLICA ALL FOR CHANNEL '<name>'",
+		check: lacks(func(s subject) string { return s.fitness.chain.outsideChannels(*s.server, s.facts) })},
+	{Name: "source-delay", Bars: AsSource | AsDonor,
+		Why:   "a delayed server is promoted late, and a switchover does not wait for it",
+		Mend:  "STOP REPLICA SQL_THREAD; CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 0; START REPLICA SQL_THREAD",
+		check: ofLink(func(l *Link) bool { return l.Delay == 0 }, func(l *Link) string { return "SOURCE_DELAY = " + l.Delay.String() })},
+	{Name: "clone", Bars: AsDonor,
+		Why:  "a server whose data must be replaced is rebuilt by CLONE INSTANCE",
+		Mend: "INSTALL PLUGIN clone SONAME 'mysql_clone.so'", check: plugin("clone_valid_donor_list", "")},
+
+	{Name: "engines",
+		Why:   "CLONE copies only InnoDB, and a crash leaves other tables half written: no clone unasked, no rewind, no early kill",
+		Mend:  "ALTER TABLE <name> ENGINE = InnoDB, at the master",
+		check: lacks(func(s subject) string { return join(s.facts.ForeignTables) })},
+	{Name: "stops-closed",
+		Why:  "a clean shutdown acknowledges the commits that still wait, which no other server may have",
+		Mend: "install deploy/mysqld-stop.conf as a drop-in of mysqld's systemd unit, then: systemctl daemon-reload && systemctl reload mysql"},
+	{Name: "rewinds",
+		Why:  "a killed master that does not take back what nobody acknowledged must be copied anew",
+		Mend: "install deploy/mysqld-rewind.conf as a drop-in of mysqld's systemd unit; it takes effect at the next start"},
+	{Name: "replica-net-timeout",
+		Why:  "the IO thread of a replica can wait so long for a dead source before it stops",
+		Mend: "SET PERSIST replica_net_timeout = 4", check: number("replica_net_timeout", func(seconds uint64) bool { return seconds <= 10 })},
+	{Name: "max-connect-errors",
+		Why:  "after a freeze a server would block the watchers' hosts because of their interrupted connections",
+		Mend: "SET PERSIST max_connect_errors = 1000000", check: number("max_connect_errors", func(n uint64) bool { return n >= 10000 })},
+	{Name: "named-hosts",
+		Why:  "a slow name service must not look like a dead server, so deploy/my.cnf has skip_name_resolve = ON",
+		Mend: "before it is ON, make each of them for an address: CREATE USER '<user>'@'<address or network>', with the same password and grants"},
+	{Name: "commit-order",
+		Why:  "a replica must not show a later commit without an earlier one",
+		Mend: "SET PERSIST replica_preserve_commit_order = ON", check: setting("replica_preserve_commit_order", "ON", "1")},
+	{Name: "binlog-row-metadata",
+		Why:  "without it, saved errant transactions lack the names of their columns",
+		Mend: "SET PERSIST binlog_row_metadata = FULL", check: setting("binlog_row_metadata", "FULL")},
+	{Name: "heartbeat-table", Error: true,
+		Why:  "only the heartbeat table shows that a master answers but cannot commit",
+		Mend: `run on the master what "failoverd grants --write-probe" prints last`},
+	{Name: "report-host",
+		Why:   "a source tells its replicas' addresses only if they report them",
+		Mend:  "my.cnf: report_host = <the name that the other servers reach this one by>, then restart",
+		check: variable("report_host", func(host string) bool { return host != "" })},
+	{Name: "auto-position", Error: true,
+		Why:   "failoverd moves a replica to another source by GTIDs",
+		Mend:  "STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 1; START REPLICA",
+		check: ofLink(func(l *Link) bool { return l.AutoPosition }, func(l *Link) string { return strconv.FormatBool(l.AutoPosition) })},
+	{Name: "heartbeat",
+		Why:  "with a heartbeat of more than a second a replica notices too late that its source is gone",
+		Mend: "STOP REPLICA IO_THREAD; CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD = 0.5; START REPLICA IO_THREAD",
+		check: ofLink(func(l *Link) bool { return l.Heartbeat > 0 && l.Heartbeat <= longestHeartbeat },
+			func(l *Link) string { return l.Heartbeat.String() })},
+	{Name: "receiver",
+		Why:  "a replica that does not receive protects no writes",
+		Mend: "START REPLICA IO_THREAD, once the error is repaired",
+		check: ofLink(func(l *Link) bool { return l.IO == On && l.IOError == "" },
+			func(l *Link) string { return strings.TrimSpace(string(l.IO) + " " + l.IOError) })},
+	{Name: "applier",
+		Why:  "a promotion waits until the received transactions are executed",
+		Mend: "START REPLICA SQL_THREAD, once the error is repaired",
+		check: ofLink(func(l *Link) bool { return l.SQL == On && l.SQLError == "" },
+			func(l *Link) string { return strings.TrimSpace(string(l.SQL) + " " + l.SQLError) })},
+}, doctorRequirements...)

@@ -1,0 +1,80 @@
+package topology
+
+import "fmt"
+
+// NotManageable says why failoverd cannot run this chain at all, empty when it can or does not know yet.
+func (p *Assessment) NotManageable() string {
+	if u := p.Unable(p.master.Name, AsMaster); u != nil {
+		return u.Refusal(p.master.Name, AsMaster)
+	}
+	if mf := p.masterFacts(); mf == nil || mf.Source.Enabled || !mf.Open() || p.Chain.AcksAtMaster() == 0 {
+		return ""
+	}
+	why := ""
+	for _, s := range p.Chain.Servers {
+		if s.Name == p.master.Name {
+			continue
+		}
+		u := p.Unable(s.Name, AsAcker)
+		if u == nil || u.Requirement == ReqHasData { // that one is cloned
+			return ""
+		}
+		why = "no server could acknowledge, so every write would wait: " + u.Refusal(s.Name, AsAcker)
+	}
+	return why
+}
+
+func masterUnfit(p *Assessment) (found, bool) {
+	why := p.NotManageable()
+	return found{server: p.master.Name, why: why}, why != "" && p.Up(p.master.Name)
+}
+
+// Foreign says that the named server has data and shares no history with the chain.
+func (p *Assessment) Foreign(name string) bool { return p.Fails(name, ReqForeignData) }
+
+// exclude hides the replicas that cannot take part. To the rules they are alive and out of reach, so no plan has a step
+// for them.
+func (p *Assessment) exclude() {
+	for _, e := range p.servers {
+		name := e.server.Name
+		u := p.first(name, func(u Unmet) bool { return u.row.Essential && (u.Requirement != ReqForeignData || name != p.Overwrite) })
+		if s := p.seen[name]; u != nil && name != p.master.Name && s.up() {
+			s.excluded, s.lastErr, s.facts = u, u.String(), nil
+			s.alive, s.answered, s.offline = s.alive+s.answered, 0, 0
+		}
+	}
+}
+
+// serverUnfit is about what a server cannot be although the inventory counts on it.
+func serverUnfit(p *Assessment) (found, bool) {
+	for _, s := range p.Chain.Servers {
+		seen := p.seen[s.Name]
+		if u := seen.excluded; u != nil && s.Standing != Maintenance {
+			return found{server: s.Name, why: fmt.Sprintf("%s cannot take part and is left alone (%s). To change that: %s", s.Name, u, u.Mend)}, true
+		}
+		if s.Standing != In || !seen.up() {
+			continue
+		}
+		expected := commits
+		if s.Seat == Dump {
+			expected = AsAcker
+		}
+		u := p.first(s.Name, func(u Unmet) bool { // a reporting replica may have filters; the backups come from the dump slave
+			chosen := u.Requirement == ReqPromote || s.Promote == PromoteNever && s.Seat == Slave && u.Requirement != ReqSameData
+			return u.Bars.Has(expected) && !chosen
+		})
+		if u != nil {
+			return found{server: s.Name, why: u.Refusal(s.Name, u.Bars)}, true
+		}
+	}
+	return found{}, false
+}
+
+// protectionUnproved stands before healthy: the absence of known faults is not enough.
+func protectionUnproved(p *Assessment) (found, bool) {
+	if p.Chain.AcksAtMaster() == 0 {
+		return found{}, false
+	}
+	protected, why := p.Protection()
+	return found{why: why}, !protected
+}

@@ -1,0 +1,53 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	// defaultKillAfter is short because a wrong suspicion costs a failover then, and neither a write nor a clone.
+	defaultKillAfter = Duration(850 * time.Millisecond)
+	// heldDownKillAfter is the least that a master is given within the hold-down.
+	heldDownKillAfter = Duration(10 * time.Second)
+)
+
+// earlyKill is how long a master with a guard may be silent before it is killed, 0 when it is given all of DeadAfter.
+// Timeouts that a person set win over the default.
+func (p Policy) earlyKill() Duration {
+	usual := DefaultPolicy()
+	switch {
+	case p.Durability != SemiSync || p.KillAfter >= p.DeadAfter:
+		return 0
+	case p.KillAfter == 0 && p.DeadAfter == usual.DeadAfter && p.LinkDeadAfter == usual.LinkDeadAfter:
+		return defaultKillAfter
+	}
+	return p.KillAfter
+}
+
+// Killable says that a guard waits at the server, and that the server has no table which a kill would leave half written.
+func (p *Assessment) Killable(name string) bool {
+	return slices.Contains(p.Guarded, name) && !slices.ContainsFunc(p.servers, func(e examined) bool { return len(e.facts.ForeignTables) > 0 })
+}
+
+// masterFrozen fits only when a failover can follow at once. A master that refuses connections is dead or shuts down, and
+// is never killed.
+func masterFrozen(p *Assessment) (found, bool) {
+	m, policy := p.seen[p.master.Name], p.Chain.Policy
+	if m.silent < p.quorum() || m.refused > 0 || !slices.Contains(p.Guarded, p.master.Name) {
+		return found{}, false
+	}
+	after := policy.earlyKill()
+	if p.inHoldDown() {
+		after = max(policy.DeadAfter, heldDownKillAfter)
+	} else if _, _, dead := p.dead(); dead || after == 0 || !p.Killable(p.master.Name) {
+		return found{}, false
+	}
+	agree, how := p.replicasAgree(min(policy.LinkDeadAfter, after))
+	if m.unanswered < after || !agree || !p.canFailOver() {
+		return found{}, false
+	}
+	return found{server: p.master.Name, why: fmt.Sprintf("%s is %s for %s; %s: failoverd has it killed by its guard",
+		p.master.Name, m.contacts(p.Watchers), m.unanswered.Std().Round(10*time.Millisecond), how)}, true
+}

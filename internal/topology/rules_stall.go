@@ -1,0 +1,123 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// How long commits may wait before a person is paged, before ackers that look well are reconnected, and before the master
+// is given up. A reconnect makes a large transaction start over, so it does not come sooner.
+const (
+	pageAfter      = Duration(10 * time.Second)
+	reconnectAfter = Duration(30 * time.Second)
+	stuckAfter     = Duration(time.Minute)
+)
+
+// Headline is the verdict that people see. One rule stands over all others there: when commits have waited for so long,
+// no plan has helped, whatever failoverd still tries. waiting is what its plan waits for or failed with.
+func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
+	f, ok := writesStalled(p)
+	if !ok || v.Rule == RuleWritesStalled || v.Rule == RuleCommitsStalled || v.Action == Failover && waiting == "" {
+		return v
+	}
+	if v.Action != None {
+		f.why += fmt.Sprintf(". Verdict %s: %s", v.Rule, v.Why)
+	}
+	return Verdict{Rule: RuleWritesStalled, Action: Alert, Server: f.server, Why: f.why}
+}
+
+func writesStalled(p *Assessment) (found, bool) {
+	mf := p.masterFacts()
+	if mf == nil || p.Stalled() < pageAfter {
+		return found{}, false
+	}
+	var causes []string
+	for _, name := range p.Chain.Ackers {
+		causes = append(causes, "acker "+name+" "+p.ackerState(name))
+	}
+	if blocked := mf.loginsBlocked(); blocked != "" {
+		causes = append(causes, blocked)
+	}
+	return found{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s: %s. %s",
+		p.master.Name, lasting(p.Stalled()), join(causes), p.wayOut())}, true
+}
+
+func (p *Assessment) ackerState(name string) string {
+	s := p.seen[name]
+	switch {
+	case !s.up() || s.facts == nil:
+		return "is " + p.Contacts(name)
+	case !p.follows(s, p.master) || s.facts.Link.IO == Off:
+		return "does not replicate from it"
+	case s.facts.Link.IO != On:
+		return "cannot connect (" + s.facts.Link.IOError + ")"
+	case p.behind(s):
+		return "is far behind"
+	}
+	return "is connected and acknowledges nothing"
+}
+
+// wayOut names the command that lets writes go on in the present state.
+func (p *Assessment) wayOut() string {
+	product := p.Chain.Product
+	if _, rescue := p.rescue(); p.Chain.Mode != Auto && rescue != "" {
+		return fmt.Sprintf("To let failoverd repair it: \"failoverd mode %s auto\"", product)
+	}
+	if p.failoverHelps() {
+		return fmt.Sprintf("To go on at another master, without loss: \"failoverd failover %s --reason TEXT\"", product)
+	}
+	return fmt.Sprintf("Bring an acker back. Or go on unprotected: \"failoverd mode %s observe\", then SET GLOBAL rpl_semi_sync_source_enabled = OFF at %s",
+		product, p.master.Name)
+}
+
+// failoverHelps says that a server can be promoted without loss, and that another could acknowledge for it.
+func (p *Assessment) failoverHelps() bool {
+	target, _ := p.Target()
+	return p.canFailOver() && slices.ContainsFunc(p.Chain.Servers, func(s Server) bool { return s.Name != target && p.able(s) })
+}
+
+// Reconnected rests at a master whose ackers were reconnected lately.
+const Reconnected = "reconnected"
+
+func ackersStuck(p *Assessment) (found, bool) {
+	if p.Stalled() < reconnectAfter || p.rests(Reconnected, p.master.Name) {
+		return found{}, false
+	}
+	connected := p.Counted(p.Chain.Ackers, nil)
+	return found{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s although {%s} are connected: they connect again",
+		p.master.Name, lasting(p.Stalled()), join(connected))}, len(connected) > 0
+}
+
+// masterStuck comes after the ackers were reconnected in vain. One that is still receiving a large transaction hears
+// nothing else meanwhile, and is given its time.
+func masterStuck(p *Assessment) (found, bool) {
+	if p.Stalled() < stuckAfter || !p.rests(Reconnected, p.master.Name) || p.inHoldDown() || !p.failoverHelps() {
+		return found{}, false
+	}
+	connected := slices.DeleteFunc(p.Counted(p.Chain.Ackers, nil), func(name string) bool {
+		return p.seen[name].facts.Link.Silence > p.Chain.Policy.LinkDeadAfter
+	})
+	return found{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s, although {%s} connected again and hear it",
+		p.master.Name, lasting(p.Stalled()), join(connected))}, len(connected) >= max(p.Chain.AcksNeeded(), 1)
+}
+
+// onlyAckerCloning is the server that is being cloned from the master while no other can acknowledge. CLONE waits for the
+// master's open commits, and those would wait for the clone.
+func (p *Assessment) onlyAckerCloning() string {
+	name, donor := p.OtherClone(p.master.Name)
+	if name == "" || donor != p.master.Addr() || p.Chain.AcksAtMaster() == 0 || p.goesAlone() != "" || p.lastResort() != "" ||
+		slices.ContainsFunc(p.Chain.Servers, func(s Server) bool { return p.able(s) || p.acknowledges(s.Name) }) {
+		return ""
+	}
+	return name
+}
+
+func cloneBlocked(p *Assessment) (found, bool) {
+	if mf := p.masterFacts(); mf == nil || !mf.Open() || p.Stalled() < stallPatience {
+		return found{}, false
+	}
+	name := p.onlyAckerCloning()
+	return found{server: p.master.Name, why: fmt.Sprintf("the clone of %s waits for commits at %s, which wait for %s: "+
+		"clients are cut off, and the master is read-only until the clone is done", name, p.master.Name, name)}, name != ""
+}

@@ -1,0 +1,35 @@
+package topology
+
+import "fmt"
+
+// Warning is something about a chain's shape that a person should know, and may have chosen. It changes no verdict.
+type Warning struct {
+	Check  string `json:"check"`
+	Server string `json:"server,omitempty"`
+	Text   string `json:"text"`
+}
+
+// Warnings are all that hold.
+func (f *Fitness) Warnings() []Warning {
+	var out []Warning
+	master, _ := f.chain.At(Master)
+	for _, o := range f.Outsiders() {
+		out = append(out, Warning{"outside-replica", o.Source, fmt.Sprintf("%s is not in the inventory: failoverd does not move it, "+
+			"and after a failover it may keep rows that the chain took back", o)})
+	}
+	if channels := f.OutsideChannels(); channels != "" {
+		out = append(out, Warning{"outside-source", master.Name, fmt.Sprintf("master %s replicates from outside the chain (%s): "+
+			"a switchover is refused, and a failover does not take the channel along", master.Name, channels)})
+	}
+	var near []string
+	for _, s := range f.chain.Servers {
+		if s.Name != master.Name && s.Zone != "" && s.Zone == master.Zone && f.chain.IsAcker(s.Name) {
+			near = append(near, s.Name)
+		}
+	}
+	if need := f.chain.AcksAtMaster(); need > 0 && len(near) >= need {
+		out = append(out, Warning{"acker-zone", near[0], fmt.Sprintf("%s can acknowledge within zone %s of master %s: "+
+			"the loss of that zone can lose acknowledged writes", join(near), master.Zone, master.Name)})
+	}
+	return out
+}
