@@ -1,0 +1,147 @@
+package journal
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Verification is one comparison of the replicas' data with the master's.
+type Verification struct {
+	Epoch  uint64 `json:"epoch"`
+	Master string `json:"master"`
+	// Began tells this comparison from any other of the product. Both times are by the leader's clock.
+	Began time.Time `json:"began"`
+	Ended time.Time `json:"ended"`
+	// Tables and Rows count what was read at the master.
+	Tables int   `json:"tables"`
+	Rows   int64 `json:"rows"`
+	// Stopped says why it ended early, empty when it did not.
+	Stopped  string            `json:"stopped,omitempty"`
+	Replicas []ComparedReplica `json:"replicas"`
+}
+
+// Equality is what a comparison has proved. Append, never rename.
+type Equality string
+
+// A difference counts even where other data could not be compared. Equal data was compared in full.
+const (
+	DataEqual   Equality = "equal"
+	DataDiffers Equality = "differs"
+	DataUnknown Equality = "unknown"
+)
+
+// ComparedReplica is the result for one replica.
+type ComparedReplica struct {
+	Server string   `json:"server"`
+	Result Equality `json:"result"`
+	// Why says what kept the server as a whole from being compared in full.
+	Why      string         `json:"why,omitempty"`
+	Findings []TableFinding `json:"findings,omitempty"`
+	// Omitted is how many more findings there were.
+	Omitted int `json:"omitted,omitempty"`
+}
+
+// TableFinding is one thing about a table of a replica that is not known to be as at the master.
+type TableFinding struct {
+	// Table is quoted as in SQL.
+	Table string      `json:"table"`
+	Kind  FindingKind `json:"kind"`
+	// Key names the columns of the key. First and Last are their values in the first and the last row of a range: these two
+	// differ, and those between them may. All are empty when the finding is about the whole table.
+	Key    string `json:"key,omitempty"`
+	First  string `json:"first,omitempty"`
+	Last   string `json:"last,omitempty"`
+	Detail string `json:"detail,omitempty"`
+}
+
+// FindingKind says what a replica has or lacks. Append, never rename.
+type FindingKind string
+
+// The kinds of finding.
+const (
+	RowsDiffer        FindingKind = "rows-differ"
+	RowsMissing       FindingKind = "rows-missing"
+	RowsExtra         FindingKind = "rows-extra"
+	TableMissing      FindingKind = "table-missing"
+	TableExtra        FindingKind = "table-extra"
+	DefinitionDiffers FindingKind = "definition-differs"
+	IndexesDiffer     FindingKind = "indexes-differ" // indexes that are not unique, which hold no data of their own
+	NotCompared       FindingKind = "not-compared"
+)
+
+// Proves is what a finding of this kind says of the replica's data.
+func (k FindingKind) Proves() Equality {
+	switch k {
+	case IndexesDiffer:
+		return DataEqual
+	case NotCompared:
+		return DataUnknown
+	}
+	return DataDiffers
+}
+
+// And is the result for two parts together.
+func (e Equality) And(other Equality) Equality {
+	if e == DataEqual || other == DataDiffers {
+		return other
+	}
+	return e
+}
+
+func (f TableFinding) String() string {
+	text := f.Table + ": " + strings.ReplaceAll(string(f.Kind), "-", " ")
+	switch {
+	case f.First != f.Last:
+		text += fmt.Sprintf(", %s from %s to %s", f.Key, f.First, f.Last)
+	case f.Key != "":
+		text += fmt.Sprintf(", %s = %s", f.Key, f.First)
+	}
+	if f.Detail != "" {
+		text += ": " + f.Detail
+	}
+	return text
+}
+
+// Result is that of all replicas together.
+func (v Verification) Result() Equality {
+	result := DataEqual
+	if v.Stopped != "" || len(v.Replicas) == 0 {
+		result = DataUnknown
+	}
+	for _, r := range v.Replicas {
+		result = result.And(r.Result)
+	}
+	return result
+}
+
+// Summary is the result in one line, without the values of keys.
+func (v Verification) Summary() string {
+	var parts []string
+	for _, r := range v.Replicas {
+		parts = append(parts, r.Server+" "+string(r.Result)+r.where())
+	}
+	if v.Stopped != "" {
+		parts = append(parts, "stopped early: "+v.Stopped)
+	}
+	return strings.Join(parts, "; ")
+}
+
+// where names the first tables that differ.
+func (r ComparedReplica) where() string {
+	const named = 3
+	var tables []string
+	for _, f := range r.Findings {
+		if f.Kind.Proves() == DataDiffers && !slices.Contains(tables, f.Table) {
+			tables = append(tables, f.Table)
+		}
+	}
+	switch {
+	case len(tables) == 0:
+		return ""
+	case len(tables) > named:
+		return " in " + strings.Join(tables[:named], ", ") + " and more"
+	}
+	return " in " + strings.Join(tables, ", ")
+}

@@ -1,0 +1,35 @@
+package checksum
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/sqltext"
+	"github.com/failoverd/failoverd/internal/verify"
+)
+
+// rowHash is 64 bits of the SHA-256 of a row. A string comes with its length, for it may look like NULL or hold a comma.
+func rowHash(t verify.Table) string {
+	parts := []string{"_binary''"}
+	for _, c := range t.Columns {
+		value := sqltext.Identifier(c.Name)
+		switch c.Type {
+		case "float", "double":
+			value += " + 0e0" // the text of a FLOAT has six digits only
+		case "tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "bit", "year", "date", "time", "datetime", "timestamp":
+		case "char", "varchar", "binary", "varbinary":
+			parts = append(parts, "IFNULL(LENGTH("+value+"), -1)")
+		case "enum", "set":
+			value = "CAST(" + value + " AS UNSIGNED)"
+		default:
+			value = "SHA2(" + value + ", 256)" // it may be longer than max_allowed_packet
+		}
+		parts = append(parts, "IFNULL(CAST("+value+" AS BINARY), 'NULL')")
+	}
+	return "CAST(CONV(LEFT(SHA2(CONCAT(" + strings.Join(parts, ", ',', ") + "), 256), 16), 16, 10) AS UNSIGNED)"
+}
+
+// total counts rows and adds their hashes: with XOR two equal rows would cancel out. A row without a hash makes the sum negative.
+func total(hash string) string {
+	return fmt.Sprintf("COUNT(*), SUM(IFNULL(%s, -1%s))", hash, strings.Repeat("0", 35))
+}

@@ -1,0 +1,123 @@
+package checksum
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/failoverd/failoverd/internal/sqltext"
+	"github.com/failoverd/failoverd/internal/verify"
+)
+
+// inRange is a SELECT from its FROM on, for the first rows of a range.
+func inRange(t verify.Table, r verify.Range, limit int) string {
+	where := "TRUE"
+	if r.After != nil {
+		where += " AND (" + beyond(t.Key, r.After, true) + ")"
+	}
+	if r.UpTo != nil {
+		where += " AND (" + beyond(t.Key, r.UpTo, false) + " OR " + equal(t.Key, r.UpTo) + ")"
+	}
+	var order []string
+	for _, c := range t.Key {
+		name := sqltext.Identifier("t", c.Name) // qualified, so that it is never taken for an alias
+		if c.Descending {
+			name += " DESC"
+		}
+		order = append(order, name)
+	}
+	return fmt.Sprintf("%s WHERE %s ORDER BY %s LIMIT %d", from(t), where, strings.Join(order, ", "), limit)
+}
+
+// atKey is a SELECT from its FROM on, for one row.
+func atKey(t verify.Table, key verify.Key) string { return from(t) + " WHERE " + equal(t.Key, key) }
+
+func from(t verify.Table) string {
+	return fmt.Sprintf("FROM %s AS t FORCE INDEX (%s)", t.Name, sqltext.Identifier(t.Index))
+}
+
+func equal(columns []verify.Column, key verify.Key) string {
+	parts := []string{"TRUE"}
+	for i, c := range columns {
+		parts = append(parts, sqltext.Identifier(c.Name)+" = "+key[i].SQL)
+	}
+	return strings.Join(parts, " AND ")
+}
+
+// beyond is the condition for rows after a key, or before it. MySQL uses no index range for (a, b) > (1, 2).
+func beyond(columns []verify.Column, key verify.Key, after bool) string {
+	var parts []string
+	for i, c := range columns {
+		parts = append(parts, equal(columns[:i], key)+" AND "+unequal(c, key[i], after != c.Descending))
+	}
+	return strings.Join(parts, " OR ")
+}
+
+func unequal(c verify.Column, v verify.Value, greater bool) string {
+	name := sqltext.Identifier(c.Name)
+	switch {
+	case c.Type == "enum": // nor for < and > of an ENUM
+		parts := []string{"FALSE"}
+		at, _ := strconv.Atoi(v.SQL)
+		for member := range c.Members + 1 {
+			if member != at && member > at == greater {
+				parts = append(parts, fmt.Sprintf("%s = %d", name, member))
+			}
+		}
+		return "(" + strings.Join(parts, " OR ") + ")"
+	case greater:
+		return name + " > " + v.SQL
+	}
+	return name + " < " + v.SQL
+}
+
+// keyValues selects what keyOf reads.
+func keyValues(t verify.Table) string {
+	var parts []string
+	for _, c := range t.Key {
+		value := sqltext.Identifier(c.Name)
+		switch c.Type {
+		case "enum", "set", "bit": // they are sorted by number
+			value = "CAST(" + value + " AS UNSIGNED)"
+		case "float", "double":
+			value += " + 0e0"
+		}
+		parts = append(parts, value)
+	}
+	return strings.Join(parts, ", ")
+}
+
+func keyOf(t verify.Table, values []string) verify.Key {
+	key := make(verify.Key, len(t.Key))
+	for i, c := range t.Key {
+		key[i] = valueOf(c, values[i])
+	}
+	return key
+}
+
+func valueOf(c verify.Column, raw string) verify.Value {
+	switch c.Type {
+	case "tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "year", "enum", "set", "bit":
+		return verify.Value{SQL: raw, Text: raw}
+	case "float", "double":
+		number, _ := strconv.ParseFloat(raw, 64)
+		return verify.Value{SQL: strconv.FormatFloat(number, 'e', -1, 64), Text: raw}
+	case "date", "time", "datetime", "timestamp":
+		return verify.Value{SQL: sqltext.String(raw), Text: sqltext.String(raw)}
+	}
+	const shown = 64
+	v := verify.Value{SQL: fmt.Sprintf("X'%X'", raw), Text: fmt.Sprintf("X'%.*X'", shown, raw)}
+	length := len(raw)
+	if c.Charset != "" {
+		v.SQL = fmt.Sprintf("_%s %s COLLATE %s", c.Charset, v.SQL, sqltext.Identifier(c.Collation))
+		if utf8.ValidString(raw) && !strings.ContainsFunc(raw, func(r rune) bool { return !unicode.IsPrint(r) }) {
+			v.Text, length = sqltext.String(fmt.Sprintf("%.*s", shown, raw)), utf8.RuneCountInString(raw)
+		}
+	}
+	if length > shown {
+		v.Text += "…"
+	}
+	return v
+}

@@ -1,0 +1,85 @@
+package checksum
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/verify"
+)
+
+// innoDB is the engine that has row locks and snapshots.
+const innoDB = "InnoDB"
+
+// Lock takes one lock and then waits for nothing at this server, so no transaction is rolled back for a deadlock with it.
+func (s *server) Lock(ctx context.Context, t verify.Table, key verify.Key) (unlock func() error, err error) {
+	if key == nil || t.Engine != innoDB {
+		_, unlock, err = s.hold(ctx, "UNLOCK TABLES", fmt.Sprintf(lockTableSQL, t.Name))
+	} else {
+		_, unlock, err = s.hold(ctx, "ROLLBACK", beginSQL, fmt.Sprintf(lockRowSQL, verify.LockFor.Milliseconds(), atKey(t, key)))
+	}
+	return unlock, err
+}
+
+// Snapshot reads a table of another engine than InnoDB at once.
+func (s *server) Snapshot(ctx context.Context, t verify.Table) (verify.Snapshot, error) {
+	statement := fmt.Sprintf("SELECT %s FROM %s", total(rowHash(t)), t.Name)
+	if t.Engine != innoDB {
+		sum, err := sumOf(s.read(ctx, statement))
+		return readAlready(sum), err
+	}
+	// The SELECT takes the metadata lock, which keeps the definition as it is.
+	conn, release, err := s.hold(ctx, "ROLLBACK", snapshotSQL, fmt.Sprintf("SELECT 1 FROM %s LIMIT 0", t.Name))
+	if err != nil {
+		return nil, err
+	}
+	return snapshot{s, conn, statement, release}, nil
+}
+
+type snapshot struct {
+	server    *server
+	conn      *sql.Conn
+	statement string
+	release   func() error
+}
+
+func (s snapshot) Sum(ctx context.Context) (verify.Sum, error) {
+	defer s.Close()
+	return sumOf(s.server.yielding(ctx, s.conn, s.statement))
+}
+
+func (s snapshot) Close() { _ = s.release() } // the session is closed when it fails
+
+type readAlready verify.Sum
+
+func (r readAlready) Sum(context.Context) (verify.Sum, error) { return verify.Sum(r), nil }
+func (readAlready) Close()                                    {}
+
+// hold runs statements that take locks, in a session that the server ends when it is idle. release runs the statement end.
+func (s *server) hold(ctx context.Context, end string, take ...string) (conn *sql.Conn, release func() error, err error) {
+	if conn, err = s.session(ctx); err != nil {
+		return nil, nil, err
+	}
+	run := func(ctx context.Context, timeout time.Duration, statements ...string) error {
+		for _, statement := range statements {
+			if _, err := s.query(ctx, conn, timeout, statement); err != nil {
+				discard(conn)
+				return err
+			}
+		}
+		return nil
+	}
+	if err := run(ctx, askTimeout, append([]string{holdSQL}, take...)...); err != nil {
+		return nil, nil, err
+	}
+	return conn, sync.OnceValue(func() error {
+		defer conn.Close()
+		return run(context.WithoutCancel(ctx), 2*time.Second, end, idleSQL)
+	}), nil
+}
+
+// discard closes a session, so that it does not go back to the pool with what it may hold.
+func discard(conn *sql.Conn) { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }

@@ -1,0 +1,138 @@
+package checksum
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+
+	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/failoverd/failoverd/internal/verify"
+)
+
+const (
+	askTimeout = 15 * time.Second
+	// readTimeout bounds a statement that reads many rows.
+	readTimeout = 2 * time.Minute
+	// yieldEvery is how often it is checked whether a session waits for such a statement.
+	yieldEvery = 250 * time.Millisecond
+)
+
+// Error numbers of the MySQL Error Message Reference.
+const (
+	errLockWait      = 1205
+	errDeadlock      = 1213
+	errExecutionTime = 3024
+)
+
+// querier is the pool, or one session.
+type querier interface {
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+}
+
+// ask runs a short statement.
+func (s *server) ask(ctx context.Context, statement string) ([][]string, error) {
+	return s.query(ctx, s.db, askTimeout, statement)
+}
+
+// value runs a short statement that always gives one value.
+func (s *server) value(ctx context.Context, statement string) (string, error) {
+	rows, err := s.ask(ctx, statement)
+	if err != nil {
+		return "", err
+	}
+	return rows[0][0], nil
+}
+
+func (s *server) session(ctx context.Context) (*sql.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	conn, err := s.db.Conn(ctx)
+	return conn, s.explain(err)
+}
+
+// read runs a statement that reads many rows.
+func (s *server) read(ctx context.Context, statement string) ([][]string, error) {
+	conn, err := s.session(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return s.yielding(ctx, conn, statement)
+}
+
+// yielding kills its statement when ctx ends, for the server would go on with it, and when a session waits for a table:
+// all writers would queue behind an ALTER TABLE that waits for the statement.
+func (s *server) yielding(ctx context.Context, conn *sql.Conn, statement string) ([][]string, error) {
+	id, err := s.query(ctx, conn, askTimeout, sessionSQL)
+	if err != nil {
+		return nil, err
+	}
+	reading, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	go func() {
+		for {
+			select {
+			case <-reading.Done():
+				return
+			case <-time.After(yieldEvery):
+			}
+			if waiters, _ := s.value(reading, waitersSQL); waiters != "0" { // without an answer, somebody may wait
+				stop(fmt.Errorf("%w: the read at %s gave way to a session that waited for a table", verify.ErrBusy, s.cfg.Addr))
+			}
+		}
+	}()
+	rows, err := s.query(reading, conn, readTimeout+askTimeout, statement)
+	if err != nil && reading.Err() != nil {
+		discard(conn)
+		// Not waited for: the caller may hold a lock. If it fails, max_execution_time ends the statement.
+		s.killing.Go(func() { _, _ = s.query(context.WithoutCancel(ctx), s.db, 2*time.Second, "KILL "+id[0][0]) })
+		return nil, context.Cause(reading)
+	}
+	return rows, err
+}
+
+// query returns all values as the server sent them; NULL is empty.
+func (s *server) query(ctx context.Context, q querier, timeout time.Duration, statement string) (out [][]string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	rows, err := q.QueryContext(ctx, statement)
+	if err != nil {
+		return nil, s.explain(err)
+	}
+	defer rows.Close()
+	names, err := rows.Columns()
+	if err != nil {
+		return nil, s.explain(err)
+	}
+	values, into := make([]sql.NullString, len(names)), make([]any, len(names))
+	for i := range values {
+		into[i] = &values[i]
+	}
+	for rows.Next() {
+		if err := rows.Scan(into...); err != nil {
+			return nil, s.explain(err)
+		}
+		row := make([]string, len(values))
+		for i, v := range values {
+			row[i] = v.String
+		}
+		out = append(out, row)
+	}
+	return out, s.explain(rows.Err())
+}
+
+func (s *server) explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	if refusal, ok := errors.AsType[*driver.MySQLError](err); ok {
+		switch refusal.Number {
+		case errLockWait, errDeadlock, errExecutionTime:
+			return fmt.Errorf("%w: server %s: %w", verify.ErrBusy, s.cfg.Addr, err)
+		}
+	}
+	return fmt.Errorf("server %s: %w", s.cfg.Addr, err)
+}

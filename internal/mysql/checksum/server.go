@@ -1,0 +1,153 @@
+// Package checksum is the adapter for "failoverd verify": it reads definitions, and checksums of rows, at one MySQL server.
+package checksum
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/sqltext"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/verify"
+)
+
+// server implements verify.Server.
+type server struct {
+	cfg mysql.Config
+	db  *sql.DB
+	// killing are the KILL statements under way.
+	killing sync.WaitGroup
+}
+
+// Open does not connect yet.
+func Open(cfg mysql.Config) (verify.Server, error) {
+	db, err := mysql.OpenPool(cfg, variables)
+	if err != nil {
+		return nil, err
+	}
+	db.SetMaxOpenConns(sessions)
+	db.SetMaxIdleConns(sessions)
+	return &server{cfg: cfg, db: db}, nil
+}
+
+// sessions are one for a lock, one that reads, and one that watches the reader.
+const sessions = 3
+
+func (s *server) Close() {
+	s.killing.Wait()
+	_ = s.db.Close()
+}
+
+func (s *server) Check(ctx context.Context) (string, error) {
+	defer func() { // a session keeps the privileges that it began with
+		s.db.SetMaxIdleConns(0)
+		s.db.SetMaxIdleConns(sessions)
+	}()
+	uuid, err := s.value(ctx, uuidSQL)
+	if err != nil {
+		return "", err
+	}
+	lines, err := s.ask(ctx, grantsSQL)
+	if err != nil {
+		return "", err
+	}
+	grants, err := mysql.MissingGrants(ctx, s.cfg, mysql.VerifyPrivileges)
+	if err != nil {
+		return "", err
+	}
+	lacks := len(grants) > 0
+	for _, line := range lines { // a partial revoke would hide a database
+		lacks = lacks || revokesSelect.MatchString(line[0])
+	}
+	if !lacks {
+		return uuid, nil
+	}
+	account, err := s.value(ctx, accountSQL)
+	if err != nil {
+		return "", err
+	}
+	host := strings.TrimPrefix(account, s.cfg.Account.User+"@")
+	return "", &verify.DeniedError{Grants: fmt.Sprintf("GRANT %s ON *.* TO %s@%s;",
+		strings.Join(mysql.VerifyPrivileges, ", "), sqltext.String(s.cfg.Account.User), sqltext.String(host))}
+}
+
+var (
+	revokesSelect = regexp.MustCompile(`^REVOKE (SELECT|ALL)\b`)
+	gtidOwner     = regexp.MustCompile(`#\d+`)
+)
+
+// Position reads gtid_owned too, and first: a commit shows its rows and frees their locks before its GTID is in gtid_executed.
+func (s *server) Position(ctx context.Context) (all topology.GTIDSet, err error) {
+	for _, statement := range []string{ownedSQL, executedSQL} {
+		text, err := s.value(ctx, statement)
+		if err != nil {
+			return all, err
+		}
+		set, err := topology.ParseGTIDSet(gtidOwner.ReplaceAllString(text, ""))
+		if err != nil {
+			return all, fmt.Errorf("server %s: %w", s.cfg.Addr, err)
+		}
+		all = all.Union(set)
+	}
+	return all, nil
+}
+
+func (s *server) Await(ctx context.Context, set topology.GTIDSet) (bool, error) {
+	late, err := s.value(ctx, fmt.Sprintf(awaitSQL, sqltext.String(set.String()), verify.LockFor.Seconds()))
+	if err != nil || late == "0" {
+		return err == nil, err
+	}
+	running, err := s.value(ctx, replicatingSQL)
+	if err == nil && running == "0" {
+		err = errors.New("it is behind the master, and its replication is stopped")
+	}
+	return false, err
+}
+
+func (s *server) Bound(ctx context.Context, t verify.Table, after verify.Key, n int) (verify.Key, error) {
+	rows, err := s.read(ctx, fmt.Sprintf("SELECT %s %s OFFSET %d", keyValues(t), inRange(t, verify.Range{After: after}, 1), n-1))
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	return keyOf(t, rows[0]), nil
+}
+
+func (s *server) Sum(ctx context.Context, t verify.Table, r verify.Range, limit int) (verify.Sum, error) {
+	return sumOf(s.read(ctx, fmt.Sprintf("SELECT %s FROM (SELECT %s AS h %s) AS chunk", total("h"), rowHash(t), inRange(t, r, limit))))
+}
+
+func (s *server) Row(ctx context.Context, t verify.Table, key verify.Key) (verify.Sum, error) {
+	return sumOf(s.ask(ctx, "SELECT "+total(rowHash(t))+" "+atKey(t, key)))
+}
+
+func (s *server) Rows(ctx context.Context, t verify.Table, r verify.Range, limit int) ([]verify.Row, error) {
+	rows, err := s.read(ctx, fmt.Sprintf("SELECT %s, %s %s", rowHash(t), keyValues(t), inRange(t, r, limit)))
+	out := make([]verify.Row, len(rows))
+	for i, row := range rows {
+		if row[0] == "" {
+			return nil, errNoHash
+		}
+		out[i] = verify.Row{Hash: row[0], Key: keyOf(t, row[1:])}
+	}
+	return out, err
+}
+
+var errNoHash = errors.New("the server gave no checksum for a row: raise max_allowed_packet")
+
+// sumOf reads the answer to total.
+func sumOf(rows [][]string, err error) (verify.Sum, error) {
+	if err != nil {
+		return verify.Sum{}, err
+	}
+	if strings.HasPrefix(rows[0][1], "-") {
+		return verify.Sum{}, errNoHash
+	}
+	count, err := strconv.Atoi(rows[0][0])
+	return verify.Sum{Rows: count, Hash: rows[0][1]}, err
+}

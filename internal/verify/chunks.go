@@ -1,0 +1,114 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A chunk has as many rows as the master reads in chunkTime.
+const (
+	chunkTime    = 100 * time.Millisecond
+	firstChunk   = 500
+	largestChunk = 20000
+)
+
+// chunk is a range of rows and what the servers have in it.
+type chunk struct {
+	Range
+	// limit is more rows than any server has in it.
+	limit  int
+	master Sum
+	took   time.Duration // at the master
+	// unequal are the replicas with another checksum.
+	unequal []*Replica
+}
+
+// chunks compares a table that has a key.
+func (c *Comparison) chunks(ctx context.Context, t Table) {
+	size := firstChunk
+	var after Key
+	for slices.ContainsFunc(c.Replicas, (*Replica).reads) {
+		ch, err := retry(ctx, c.Timeout, func() (chunk, error) {
+			ch, err := c.chunk(ctx, t, after, size)
+			if errors.Is(err, ErrBusy) {
+				size = max(1, size/2)
+			}
+			return ch, err
+		})
+		if err != nil {
+			c.each(func(r *Replica) { r.skip(t.Name, err) })
+			return
+		}
+		c.throttle(ctx, ch.took)
+		for _, r := range c.Replicas {
+			if r.reads() && slices.Contains(ch.unequal, r) {
+				r.skip(t.Name, c.rows(ctx, r, t, ch))
+			} else {
+				r.edge = ""
+			}
+		}
+		c.advance(func(p *Progress) { p.Rows += int64(ch.master.Rows) })
+		if after = ch.UpTo; after == nil {
+			return
+		}
+		size = nextSize(size, ch.took)
+	}
+}
+
+// nextSize does not shrink a chunk unless it was much too slow: the time of a distant server is not that of its rows.
+func nextSize(size int, took time.Duration) int {
+	switch {
+	case took < chunkTime:
+		return min(2*size, largestChunk)
+	case took > 5*chunkTime:
+		return max(size/2, 1)
+	}
+	return size
+}
+
+// chunk takes the checksums of the next rows at all servers. It ends where the master's rows say, or earlier when a replica
+// has many more.
+func (c *Comparison) chunk(ctx context.Context, t Table, after Key, size int) (chunk, error) {
+	fullest := c.Master
+	for range len(c.Replicas) + 1 {
+		ch := chunk{Range: Range{After: after}, limit: 2*size + firstChunk}
+		var err error
+		if ch.UpTo, err = fullest.Bound(ctx, t, after, size); err != nil {
+			return ch, err
+		}
+		began := time.Now()
+		if ch.master, err = c.Master.Sum(ctx, t, ch.Range, ch.limit); err != nil || ch.master.Rows == ch.limit {
+			return ch, cmp.Or(err, ErrBusy)
+		}
+		ch.took, fullest = time.Since(began), nil
+		var mu sync.Mutex
+		c.each(func(r *Replica) {
+			if !r.reads() || c.catchUp(ctx, r) != nil {
+				return
+			}
+			sum, err := retry(ctx, c.Timeout, func() (Sum, error) { return r.server.Sum(ctx, t, ch.Range, ch.limit) })
+			r.skip(t.Name, err)
+			mu.Lock()
+			defer mu.Unlock()
+			if sum != ch.master {
+				ch.unequal = append(ch.unequal, r)
+			}
+			if sum.Rows == ch.limit {
+				fullest = r.server
+			}
+		})
+		if fullest == nil {
+			return ch, nil
+		}
+	}
+	return chunk{}, ErrBusy
+}
+
+// throttle rests after the master has read for so long.
+func (c *Comparison) throttle(ctx context.Context, read time.Duration) {
+	pause(ctx, read*time.Duration(100-c.Load)/time.Duration(c.Load))
+}

@@ -1,0 +1,226 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// Comparison is one run over all tables.
+type Comparison struct {
+	Master   Server
+	Replicas []*Replica
+	// Timeout is how long a replica may take to catch up, and how long a busy table is tried.
+	Timeout time.Duration
+	// Load is the percentage of the time in which chunks are read, 1 to 100.
+	Load int
+
+	// nextLock is when the master may be locked again. There is one lock at a time.
+	nextLock time.Time
+
+	mu       sync.Mutex
+	progress Progress
+}
+
+// Progress is how far a comparison is.
+type Progress struct {
+	Table    string `json:"table,omitempty"`
+	Tables   int    `json:"tables"`
+	OfTables int    `json:"ofTables"`
+	Rows     int64  `json:"rows"`
+	// OfRows is the master's estimate.
+	OfRows int64 `json:"ofRows"`
+	// WaitsFor is a replica that has to catch up first.
+	WaitsFor string `json:"waitsFor,omitempty"`
+}
+
+// passes bounds how often tables are compared that were created, replaced or altered meanwhile.
+const passes = 4
+
+var errAltered = errors.New("the table was created, replaced or altered again and again")
+
+// Run compares every table. After an error, the replicas keep the differences that were found until then.
+func (c *Comparison) Run(ctx context.Context) error {
+	if err := c.check(ctx); err != nil {
+		return err
+	}
+	done := map[Name]string{} // with Created at the master
+	for pass := 0; ; pass++ {
+		tables, err := c.list(ctx)
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+		maps.DeleteFunc(tables, func(name Name, l Listing) bool {
+			created, ok := done[name]
+			return ok && created == l.Created
+		})
+		if len(tables) == 0 || pass == passes {
+			for name := range tables {
+				c.each(func(r *Replica) { r.findings[name] = []journal.TableFinding{notCompared(name, errAltered)} })
+			}
+			return context.Cause(ctx)
+		}
+		c.advance(func(p *Progress) {
+			p.OfTables, p.OfRows = p.Tables+len(tables), p.Rows
+			for _, l := range tables {
+				p.OfRows += l.Rows
+			}
+		})
+		for _, name := range sorted(tables) {
+			if !slices.ContainsFunc(c.Replicas, func(r *Replica) bool { return r.failed == nil }) {
+				return context.Cause(ctx)
+			}
+			c.advance(func(p *Progress) { p.Table = name.String() })
+			t, err := c.table(ctx, name)
+			switch {
+			case errors.Is(err, errAltered):
+				delete(done, name)
+			case err != nil:
+				return cmp.Or(context.Cause(ctx), err)
+			default:
+				done[name] = t.Created
+				c.advance(func(p *Progress) { p.Tables++ })
+			}
+		}
+	}
+}
+
+// Progress may be called while Run runs.
+func (c *Comparison) Progress() Progress {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.progress
+}
+
+func (c *Comparison) advance(change func(*Progress)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	change(&c.progress)
+}
+
+// check makes sure that no table is hidden from the account, and that the master is not compared with itself.
+func (c *Comparison) check(ctx context.Context) error {
+	master, err := retry(ctx, c.Timeout, func() (string, error) { return c.Master.Check(ctx) })
+	if err != nil {
+		return err
+	}
+	c.each(func(r *Replica) {
+		if c.catchUp(ctx, r) != nil { // a GRANT may be on its way
+			return
+		}
+		var uuid string
+		if uuid, r.failed = retry(ctx, c.Timeout, func() (string, error) { return r.server.Check(ctx) }); uuid == master {
+			r.failed = errors.New("it has the server_uuid of the master: check its address")
+		}
+	})
+	return nil
+}
+
+// list returns the master's tables, and with an empty listing those that only a replica has.
+func (c *Comparison) list(ctx context.Context) (map[Name]Listing, error) {
+	all, err := retry(ctx, c.Timeout, func() (map[Name]Listing, error) { return c.Master.Tables(ctx) })
+	if err != nil {
+		return nil, fmt.Errorf("list the tables of the master: %w", err)
+	}
+	var mu sync.Mutex
+	c.each(func(r *Replica) {
+		if c.catchUp(ctx, r) != nil {
+			return
+		}
+		var tables map[Name]Listing
+		tables, r.failed = retry(ctx, c.Timeout, func() (map[Name]Listing, error) { return r.server.Tables(ctx) })
+		mu.Lock()
+		defer mu.Unlock()
+		for name := range tables {
+			if _, ok := all[name]; !ok {
+				all[name] = Listing{}
+			}
+		}
+	})
+	return all, nil
+}
+
+// table compares the definition and the rows of one table. Any error but errAltered ends the run.
+func (c *Comparison) table(ctx context.Context, name Name) (Table, error) {
+	t, err := c.describe(ctx, c.Master, name)
+	if err != nil {
+		return t, err
+	}
+	var altered atomic.Bool
+	c.each(func(r *Replica) {
+		r.begin(name)
+		f, err := c.definition(ctx, r, t)
+		if r.skip(name, err); errors.Is(err, errAltered) {
+			altered.Store(true)
+		}
+		if f != nil {
+			r.findings[name], r.skips = []journal.TableFinding{*f}, f.Kind != journal.IndexesDiffer
+		}
+	})
+	switch {
+	case altered.Load() || !t.exists() || t.NoRows:
+	case len(t.Key) == 0:
+		c.whole(ctx, t)
+	default:
+		c.chunks(ctx, t)
+	}
+	later, err := c.describe(ctx, c.Master, name)
+	if err == nil && (altered.Load() || !t.unchanged(later)) {
+		c.each(func(r *Replica) { r.begin(name) })
+		return t, errAltered
+	}
+	return t, err
+}
+
+func (c *Comparison) describe(ctx context.Context, s Server, name Name) (Table, error) {
+	return retry(ctx, c.Timeout, func() (Table, error) { return s.Describe(ctx, name) })
+}
+
+// catchUp waits until the replica has applied what the master has now. A replica that fails at it is not compared any further.
+func (c *Comparison) catchUp(ctx context.Context, r *Replica) error {
+	if r.failed != nil {
+		return r.failed
+	}
+	began := time.Now()
+	reached, err := retry(ctx, c.Timeout, func() (reached bool, err error) {
+		set, err := c.Master.Position(ctx)
+		for err == nil && time.Since(began) < c.Timeout {
+			if reached, err = r.server.Await(ctx, set); reached {
+				break
+			}
+			c.advance(func(p *Progress) { p.WaitsFor = r.name })
+		}
+		return reached, err
+	})
+	c.advance(func(p *Progress) { p.WaitsFor = "" })
+	if err == nil && !reached {
+		err = fmt.Errorf("it did not catch up with the master within %s", c.Timeout)
+	}
+	r.failed = err
+	return err
+}
+
+// each does something for all replicas that are still compared, at the same time.
+func (c *Comparison) each(do func(*Replica)) {
+	var wg sync.WaitGroup
+	for _, r := range c.Replicas {
+		if r.failed == nil {
+			wg.Go(func() { do(r) })
+		}
+	}
+	wg.Wait()
+}
+
+func sorted[V any](tables map[Name]V) []Name {
+	return slices.SortedFunc(maps.Keys(tables), func(a, b Name) int {
+		return cmp.Or(cmp.Compare(a.Database, b.Database), cmp.Compare(a.Table, b.Table))
+	})
+}

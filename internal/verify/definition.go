@@ -1,0 +1,48 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// A table that does not exist cannot be locked. So a difference of definitions counts when the master committed nothing
+// meanwhile, or when neither side changes for longer than the second in which MySQL gives the time of a table's creation.
+const (
+	definitionLooks = 15
+	betweenLooks    = 100 * time.Millisecond
+)
+
+// definition returns how the replica's definition differs, nil when it does not.
+func (c *Comparison) definition(ctx context.Context, r *Replica, t Table) (*journal.TableFinding, error) {
+	var first Table
+	for look := 1; ; look++ {
+		before, err := c.Master.Position(ctx)
+		if err = cmp.Or(err, c.catchUp(ctx, r)); err != nil {
+			return nil, err
+		}
+		has, err := c.describe(ctx, r.server, t.Name)
+		f := t.against(has)
+		if err != nil || f == nil {
+			return nil, err
+		}
+		if look == 1 {
+			first = has
+		}
+		master, err := c.describe(ctx, c.Master, t.Name)
+		if err != nil || !t.unchanged(master) || !first.unchanged(has) {
+			return nil, cmp.Or(err, errAltered)
+		}
+		after, err := c.Master.Position(ctx)
+		if err != nil {
+			return nil, err
+		}
+		// The second look leaves time for a statement that has its GTID and waits for an acknowledgement.
+		if look == definitionLooks || look > 1 && after.Equal(before) {
+			return f, nil
+		}
+		pause(ctx, betweenLooks)
+	}
+}

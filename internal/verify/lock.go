@@ -1,0 +1,50 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+)
+
+// restAfterLock is how many times as long as a lock was held the writers are left alone.
+const restAfterLock = 4
+
+var errLags = fmt.Errorf("%w, or the replica lags by more than %s", ErrBusy, LockFor/2)
+
+// locked calls read while a row, or without a key the table, cannot change at the master, and the replica has applied its last
+// change. Both must then have the same. What read saw counts only when locked returns nil.
+func (c *Comparison) locked(ctx context.Context, r *Replica, t Table, key Key, read func(context.Context) error) error {
+	pause(ctx, time.Until(c.nextLock))
+	began := time.Now()
+	if err := c.catchUp(ctx, r); err != nil || time.Since(began) > LockFor/2 { // writers would wait in vain
+		return cmp.Or(err, errLags)
+	}
+	unlock, err := c.Master.Lock(ctx, t, key)
+	if err != nil {
+		return err
+	}
+	began = time.Now()
+	held, cancel := context.WithTimeout(ctx, LockFor)
+	defer cancel()
+	if err = c.applied(held, r); err == nil {
+		err = read(held)
+	}
+	if err != nil && held.Err() != nil {
+		err = errLags
+	}
+	err = cmp.Or(err, unlock())
+	c.nextLock = time.Now().Add(restAfterLock * time.Since(began))
+	return err
+}
+
+func (c *Comparison) applied(ctx context.Context, r *Replica) error {
+	set, err := c.Master.Position(ctx)
+	if err != nil {
+		return err
+	}
+	if reached, err := r.server.Await(ctx, set); !reached {
+		return cmp.Or(err, errLags)
+	}
+	return nil
+}

@@ -1,0 +1,84 @@
+package verify
+
+import (
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// Replica is one server that is compared with the master, and what was found there.
+type Replica struct {
+	name     string
+	server   Server
+	failed   error // why it is not compared any further
+	findings map[Name][]journal.TableFinding
+
+	// These are about the present table.
+	skips bool                // its rows are not compared any further
+	edge  journal.FindingKind // how the last row of the previous chunk differs, empty when it does not
+}
+
+// The result is kept in the journal, so its size is bounded.
+const (
+	findingsPerTable  = 20
+	findingsPerServer = 100
+)
+
+// NewReplica returns a replica for one Comparison.
+func NewReplica(name string, server Server) *Replica {
+	return &Replica{name: name, server: server, findings: map[Name][]journal.TableFinding{}}
+}
+
+// Result is what the comparison has proved. incomplete says why the replica cannot count as equal, nil when it can.
+func (r *Replica) Result(incomplete error) journal.ComparedReplica {
+	out := journal.ComparedReplica{Server: r.name, Result: journal.DataEqual}
+	for _, err := range []error{incomplete, r.failed} {
+		if err != nil {
+			out.Result, out.Why = journal.DataUnknown, err.Error()
+		}
+	}
+	for _, proves := range []journal.Equality{journal.DataDiffers, journal.DataUnknown, journal.DataEqual} {
+		for _, name := range sorted(r.findings) {
+			for _, f := range r.findings[name] {
+				if f.Kind.Proves() == proves {
+					out.Result, out.Findings = out.Result.And(proves), append(out.Findings, f)
+				}
+			}
+		}
+	}
+	out.Omitted = max(0, len(out.Findings)-findingsPerServer)
+	out.Findings = out.Findings[:len(out.Findings)-out.Omitted]
+	return out
+}
+
+func (r *Replica) begin(name Name) {
+	delete(r.findings, name)
+	r.skips, r.edge = false, ""
+}
+
+// reads says whether the rows of the present table are compared.
+func (r *Replica) reads() bool { return r.failed == nil && !r.skips }
+
+// skip gives up the rest of the present table, unless err is nil.
+func (r *Replica) skip(name Name, err error) {
+	if err != nil && r.reads() {
+		r.findings[name], r.skips = append(r.findings[name], notCompared(name, err)), true
+	}
+}
+
+// differs notes a range of rows. It widens the latest range of that kind when it joins it, or when the table has too many.
+func (r *Replica) differs(t Table, kind journal.FindingKind, first, last Key, joins bool) {
+	found := r.findings[t.Name]
+	for i, f := range slices.Backward(found) {
+		if f.Kind == kind && (joins || len(found) >= findingsPerTable) {
+			found[i].Last = last.String()
+			return
+		}
+	}
+	r.findings[t.Name] = append(found,
+		journal.TableFinding{Table: t.Name.String(), Kind: kind, Key: t.keyNames(), First: first.String(), Last: last.String()})
+}
+
+func notCompared(name Name, err error) journal.TableFinding {
+	return journal.TableFinding{Table: name.String(), Kind: journal.NotCompared, Detail: err.Error()}
+}

@@ -1,0 +1,37 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+const (
+	// tries is how often a call may fail: sessions are killed, and repairs stop replication for a moment.
+	tries        = 4
+	betweenTries = 250 * time.Millisecond
+)
+
+// retry repeats a call after ErrBusy until the timeout, and a few times after other errors.
+func retry[T any](ctx context.Context, timeout time.Duration, call func() (T, error)) (T, error) {
+	began := time.Now()
+	for failures := 0; ; pause(ctx, betweenTries) {
+		result, err := call()
+		if !errors.Is(err, ErrBusy) {
+			failures++
+		}
+		if err != nil && ctx.Err() != nil {
+			return result, context.Cause(ctx)
+		}
+		if err == nil || failures == tries || time.Since(began) > timeout {
+			return result, err
+		}
+	}
+}
+
+func pause(ctx context.Context, length time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(length):
+	}
+}

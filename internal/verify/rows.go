@@ -1,0 +1,164 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// mismatch is a row that did not match. It differs, or it was written between the two reads.
+type mismatch struct {
+	key  Key
+	kind journal.FindingKind
+	// place is its place among the rows of the chunk at the master; at the replica for an extra row.
+	place int
+	last  bool
+}
+
+// fewRows are cheaper to read one by one than with their chunk.
+const fewRows = 20
+
+// rows finds the rows that differ in a chunk whose checksums did not match.
+func (c *Comparison) rows(ctx context.Context, r *Replica, t Table, ch chunk) error {
+	read := func() ([]mismatch, error) { return c.readRows(ctx, r, t, ch) }
+	left, err := retry(ctx, c.Timeout, read)
+	if err == nil && len(left) > fewRows {
+		var again []mismatch
+		again, err = retry(ctx, c.Timeout, read)
+		left = common(left, again)
+	}
+	if err != nil {
+		return err
+	}
+	edge := r.edge
+	r.edge = ""
+	for _, run := range runs(left) {
+		run, err := c.trim(ctx, r, t, run)
+		if len(run) > 0 {
+			first, last := run[0], run[len(run)-1]
+			r.differs(t, first.kind, first.key, last.key, first.place == 0 && first.kind == edge)
+			if last.last {
+				r.edge = last.kind
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Comparison) readRows(ctx context.Context, r *Replica, t Table, ch chunk) ([]mismatch, error) {
+	limit := ch.limit + largestChunk // rows may have been inserted since
+	began := time.Now()
+	master, err := c.Master.Rows(ctx, t, ch.Range, limit)
+	defer c.throttle(ctx, time.Since(began))
+	if err = cmp.Or(err, c.catchUp(ctx, r)); err != nil {
+		return nil, err
+	}
+	replica, err := r.server.Rows(ctx, t, ch.Range, limit)
+	if err != nil || max(len(master), len(replica)) == limit {
+		return nil, cmp.Or(err, ErrBusy)
+	}
+	return mismatches(master, replica), nil
+}
+
+// trim takes the rows that prove equal off both ends of a run. What it returns begins and ends with a proved difference,
+// also after an error.
+func (c *Comparison) trim(ctx context.Context, r *Replica, t Table, run []mismatch) ([]mismatch, error) {
+	for ; len(run) > 0; run = run[1:] {
+		differs, err := c.rowDiffers(ctx, r, t, run[0].key)
+		if err != nil {
+			return nil, err
+		}
+		if differs {
+			break
+		}
+	}
+	for ; len(run) > 1; run = run[:len(run)-1] {
+		differs, err := c.rowDiffers(ctx, r, t, run[len(run)-1].key)
+		if err != nil {
+			return run[:1], err
+		}
+		if differs {
+			break
+		}
+	}
+	return run, nil
+}
+
+// rowDiffers decides about one row. It is locked only when it does not match without a lock.
+func (c *Comparison) rowDiffers(ctx context.Context, r *Replica, t Table, key Key) (bool, error) {
+	differs, err := retry(ctx, c.Timeout, func() (bool, error) {
+		master, err := c.Master.Row(ctx, t, key)
+		if err = cmp.Or(err, c.catchUp(ctx, r)); err != nil {
+			return false, err
+		}
+		replica, err := r.server.Row(ctx, t, key)
+		if err != nil || replica == master {
+			return false, err
+		}
+		err = c.locked(ctx, r, t, key, func(ctx context.Context) (err error) {
+			if master, err = c.Master.Row(ctx, t, key); err == nil {
+				replica, err = r.server.Row(ctx, t, key)
+			}
+			return err
+		})
+		return replica != master, err
+	})
+	if err != nil {
+		return false, fmt.Errorf("the row with %s = %s did not match, and could not be read under a lock: %w", t.keyNames(), key, err)
+	}
+	return differs, nil
+}
+
+// mismatches needs no order of keys, which only the server's collations know.
+func mismatches(master, replica []Row) (out []mismatch) {
+	hashes := make(map[string]string, len(replica))
+	for _, row := range replica {
+		hashes[row.Key.id()] = row.Hash
+	}
+	for i, row := range master {
+		id := row.Key.id()
+		switch hash, has := hashes[id]; {
+		case !has:
+			out = append(out, mismatch{row.Key, journal.RowsMissing, i, i == len(master)-1})
+		case hash != row.Hash:
+			out = append(out, mismatch{row.Key, journal.RowsDiffer, i, i == len(master)-1})
+		}
+		delete(hashes, id)
+	}
+	for i, row := range replica {
+		if _, extra := hashes[row.Key.id()]; extra {
+			out = append(out, mismatch{row.Key, journal.RowsExtra, i, i == len(replica)-1})
+		}
+	}
+	return out
+}
+
+// common keeps the rows that matched in neither of two reads.
+func common(first, second []mismatch) []mismatch {
+	in := map[string]bool{}
+	for _, m := range first {
+		in[m.key.id()] = true
+	}
+	return slices.DeleteFunc(second, func(m mismatch) bool { return !in[m.key.id()] })
+}
+
+// runs groups neighbouring rows of one kind. Each run costs two locks, so the last of a kind takes the rest when there are many.
+func runs(all []mismatch) (out [][]mismatch) {
+	latest := map[journal.FindingKind]int{}
+	for _, m := range all {
+		i, ok := latest[m.kind]
+		if !ok || len(out) < findingsPerTable && out[i][len(out[i])-1].place != m.place-1 {
+			i, out = len(out), append(out, nil)
+			latest[m.kind] = i
+		}
+		out[i] = append(out[i], m)
+	}
+	return out
+}

@@ -1,0 +1,123 @@
+package verify
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/sqltext"
+)
+
+// Name is that of a table.
+type Name struct{ Database, Table string }
+
+func (n Name) String() string { return sqltext.Identifier(n.Database, n.Table) }
+
+// Listing is what the list of tables says of one.
+type Listing struct {
+	// Created changes when another table takes the name. It is not the same at two servers.
+	Created string
+	// Rows is the server's estimate.
+	Rows int64
+}
+
+// Table is the definition of a table.
+type Table struct {
+	Name    Name
+	Created string
+	Engine  string
+	// Columns are those that are stored.
+	Columns []Column
+	// Key is the primary key, or else a unique key without NULL; Index is its name. Both are empty when there is neither.
+	Key   []Column
+	Index string
+	// Definition has a line for the engine, each column and each unique key; Indexes has one for each other index.
+	Definition, Indexes []string
+	// NoRows says that the engine stores nothing at this server.
+	NoRows bool
+}
+
+// Column is one column of a table or of its key.
+type Column struct {
+	Name, Type, Charset, Collation string
+	// Members is at least the number of values of an ENUM.
+	Members    int
+	Descending bool
+}
+
+func (t Table) exists() bool { return len(t.Definition) > 0 }
+
+// unchanged says whether two looks at one server saw the same table.
+func (t Table) unchanged(later Table) bool {
+	return t.Created == later.Created && slices.Equal(t.Definition, later.Definition) && slices.Equal(t.Indexes, later.Indexes)
+}
+
+// against compares the master's definition with a replica's. It returns nil when they are the same.
+func (t Table) against(replica Table) *journal.TableFinding {
+	f := &journal.TableFinding{Table: t.Name.String()}
+	switch {
+	case t.exists() && !replica.exists():
+		f.Kind = journal.TableMissing
+	case !t.exists() && replica.exists():
+		f.Kind = journal.TableExtra
+	case !slices.Equal(t.Definition, replica.Definition):
+		f.Kind, f.Detail = journal.DefinitionDiffers, contrast(t.Definition, replica.Definition)
+	case !slices.Equal(t.Indexes, replica.Indexes):
+		f.Kind, f.Detail = journal.IndexesDiffer, contrast(t.Indexes, replica.Indexes)
+	default:
+		return nil
+	}
+	return f
+}
+
+// contrast names the first line that each side has alone.
+func contrast(master, replica []string) string {
+	var parts []string
+	alone := func(who string, has, other []string) {
+		if i := slices.IndexFunc(has, func(line string) bool { return !slices.Contains(other, line) }); i >= 0 {
+			parts = append(parts, fmt.Sprintf("only the %s has %.200s", who, has[i]))
+		}
+	}
+	alone("master", master, replica)
+	alone("replica", replica, master)
+	return strings.Join(parts, "; ")
+}
+
+func (t Table) keyNames() string {
+	var names []string
+	for _, c := range t.Key {
+		names = append(names, sqltext.Identifier(c.Name))
+	}
+	return tuple(names)
+}
+
+// Key has a value for each column of a table's key.
+type Key []Value
+
+// Value is a value of a key: exact for SQL, and short for people.
+type Value struct{ SQL, Text string }
+
+func (k Key) String() string {
+	var texts []string
+	for _, v := range k {
+		texts = append(texts, v.Text)
+	}
+	return tuple(texts)
+}
+
+// id is the same for keys that are the same, byte for byte.
+func (k Key) id() string {
+	var id strings.Builder
+	for _, v := range k {
+		id.WriteString(v.SQL + ",")
+	}
+	return id.String()
+}
+
+func tuple(parts []string) string {
+	if len(parts) == 1 {
+		return parts[0]
+	}
+	return "(" + strings.Join(parts, ", ") + ")"
+}

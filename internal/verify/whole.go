@@ -1,0 +1,60 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// whole compares a table without a key in one piece. Its rows may be alike, so a match proves nothing unless both snapshots
+// are of one moment. The lock ends before they are read.
+func (c *Comparison) whole(ctx context.Context, t Table) {
+	rows := 0
+	for _, r := range c.Replicas {
+		if !r.reads() {
+			continue
+		}
+		got, err := retry(ctx, c.Timeout, func() (sums, error) { return c.snapshots(ctx, r, t) })
+		switch {
+		case err != nil:
+			r.skip(t.Name, fmt.Errorf("it has no primary key, and could not be read in one piece: %w", err))
+		case got.master != got.replica:
+			r.findings[t.Name] = append(r.findings[t.Name], journal.TableFinding{Table: t.Name.String(), Kind: journal.RowsDiffer,
+				Detail: fmt.Sprintf("no primary key; rows at the master: %d, at the replica: %d", got.master.Rows, got.replica.Rows)})
+		}
+		rows = max(rows, got.master.Rows)
+	}
+	c.advance(func(p *Progress) { p.Rows += int64(rows) })
+}
+
+type sums struct{ master, replica Sum }
+
+func (c *Comparison) snapshots(ctx context.Context, r *Replica, t Table) (got sums, err error) {
+	var master, replica Snapshot
+	err = c.locked(ctx, r, t, nil, func(ctx context.Context) (err error) {
+		if master, err = c.Master.Snapshot(ctx, t); err == nil {
+			replica, err = r.server.Snapshot(ctx, t)
+		}
+		return err
+	})
+	for _, s := range []Snapshot{master, replica} {
+		if s != nil {
+			defer s.Close()
+		}
+	}
+	if err != nil {
+		return got, err
+	}
+	began := time.Now()
+	var wg sync.WaitGroup
+	var failed error
+	wg.Go(func() { got.replica, failed = replica.Sum(ctx) })
+	got.master, err = master.Sum(ctx)
+	wg.Wait()
+	c.throttle(ctx, time.Since(began))
+	return got, cmp.Or(err, failed)
+}
