@@ -58,7 +58,7 @@ Commands ask a watcher. Give the addresses with --endpoints or FAILOVERD_ENDPOIN
 	}{
 		{"look", "Inspect:", []*cobra.Command{c.statusCommand(), c.topologyCommand(), c.historyCommand(), c.explainCommand(), c.doctorCommand(), c.watchersCommand(), c.followersCommand(), c.checkCommand(), c.panelCommand()}},
 		{"act", "Operate:", []*cobra.Command{c.switchoverCommand(), c.rehearseCommand(), c.failoverCommand(), c.raiseCommand(), c.maintenanceCommand(), c.deadCommand(), c.rebuildCommand(),
-			c.waitCommand(), c.pauseCommand(), c.resumeCommand(), c.modeCommand(), c.brakeCommand()}},
+			c.verifyDataCommand(), c.waitCommand(), c.pauseCommand(), c.resumeCommand(), c.modeCommand(), c.brakeCommand()}},
 		{"copies", "Copies in object stores:", []*cobra.Command{c.snapshotCommand(), c.restoreCommand(), c.drillCommand()}},
 		{"setup", "Set up:", []*cobra.Command{c.adoptCommand(), c.applyCommand(), c.addServerCommand(), c.inventoryCommand(), c.notifyCommand(), c.grantsCommand(), c.tlsCommand(), c.keyCommand(), c.storeCommand(),
 			c.joinCommand(), c.removeCommand(), c.transferCommand(), c.recoverCommand()}},

@@ -179,7 +179,7 @@ func serve(ctx context.Context, cfg config.Config, p *parts, bootstrap bool) err
 		return nil
 	}
 	peers := newPeers(cfg, p.clientTLS)
-	hooks := newHooks(cfg, p.log)
+	hooks, verifier := newHooks(cfg, p.log), newVerifier(p)
 	notifier, err := newNotifier(cfg, p)
 	if err != nil {
 		return err
@@ -199,11 +199,11 @@ func serve(ctx context.Context, cfg config.Config, p *parts, bootstrap bool) err
 		},
 		Further: p.stores.mirrors(p.trust),
 		Shelves: p.stores.shelves(p.key, p.trust),
-		Before:  hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run},
+		Before:  hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run},
 	})
 	peers.own = w.Facts
 	w.Feed().SignWith(p.key)
-	hooks.Journal, notifier.Journal = w, w
+	hooks.Journal, notifier.Journal, verifier.Watcher = w, w, w
 	dog := newWatchdog(p.log, w.Stalled)
 	node, err := cluster.Open(cluster.Config{
 		ID: cfg.ID, Bind: cfg.Raft.Bind, Advertise: cfg.Raft.Advertise, Dir: cfg.Data,
@@ -224,7 +224,8 @@ func serve(ctx context.Context, cfg config.Config, p *parts, bootstrap bool) err
 		return errors.Join(err, node.Close())
 	}
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, parts: p}
-	handler := api.NewHandler(b, api.Options{Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates, Notifier: notifier, Peers: peers.client, KeepLog: p.keepLog, Guards: guards, Publishable: watcher.Publishable})
+	handler := api.NewHandler(b, api.Options{Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates, Notifier: notifier, Peers: peers.client, KeepLog: p.keepLog, Guards: guards, Publishable: watcher.Publishable,
+		Verifier: verifier})
 	server, listener, err := listen(cfg, p, handler)
 	if err != nil {
 		return errors.Join(err, node.Close())

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/verify"
 	"github.com/failoverd/failoverd/internal/views"
 )
 
@@ -32,6 +33,8 @@ type Options struct {
 	Certificates *Certificates
 	// Notifier sends messages about incidents; nil when nobody is to get any.
 	Notifier Notifier
+	// Verifier compares data; without it no comparison can be started.
+	Verifier *verify.Service
 	// Peers asks the leader for what it alone knows, with this watcher's certificate. Without it only the leader answers
 	// role checks.
 	Peers *http.Client
@@ -59,6 +62,7 @@ type handler struct {
 	met      *Certificates
 	audience *audience
 	notifier Notifier
+	verifier *verify.Service
 	peers    *http.Client
 	keepLog  KeepLogFunc
 	guards   *Guards
@@ -80,6 +84,9 @@ func NewHandler(b Backend, o Options) API {
 	}
 	if h.now == nil {
 		h.now = time.Now
+	}
+	if h.verifier = o.Verifier; h.verifier == nil {
+		h.verifier = &verify.Service{}
 	}
 	mux := http.NewServeMux()
 	for _, r := range h.routes() {
@@ -182,6 +189,9 @@ func (h *handler) routes() []route {
 		{"POST /v1/products/{product}/mode", people, leaderOnly, quick, h.mode},
 		{"POST /v1/products/{product}/pause", people, leaderOnly, quick, h.pause},
 		{"POST /v1/products/{product}/resume", people, leaderOnly, quick, h.resume},
+		{"GET /v1/products/{product}/verify", people, leaderOnly, quick, h.readVerify},
+		{"POST /v1/products/{product}/verify", people, leaderOnly, quick, h.startVerify},
+		{"DELETE /v1/products/{product}/verify", people, leaderOnly, quick, h.cancelVerify},
 		{"POST /v1/products/{product}/snapshot", people, leaderOnly, quick, h.orderSnapshot},
 		{reportCopies, dumpers, leaderOnly, quick, h.reportCopies},
 		{reportRefill, dumpers, leaderOnly, quick, h.reportRefill},

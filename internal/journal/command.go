@@ -42,6 +42,7 @@ type Command struct {
 	Moved     *Moved        `json:"moved,omitempty"`
 	Schedule  *Schedule     `json:"schedule,omitempty"`
 	Found     *Found        `json:"found,omitempty"`
+	Verified  *Verified     `json:"verified,omitempty"`
 }
 
 // Inventory replaces the inventories of the products it names, and removes those in Remove.
@@ -189,6 +190,8 @@ func (c Command) About() string {
 		return c.Schedule.Product
 	case c.Found != nil:
 		return c.Found.Product
+	case c.Verified != nil:
+		return c.Verified.Product
 	}
 	return ""
 }
@@ -197,7 +200,7 @@ func (c Command) About() string {
 // for it or has changed since the command before.
 func (c Command) Notes() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.Copies != nil || c.Stale != nil || c.Visit != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
-		c.Found != nil
+		c.Found != nil || c.Verified != nil
 }
 
 // Do is Apply for a decoded command.
@@ -245,6 +248,8 @@ func (s *State) Do(index uint64, c Command) error {
 		return s.schedule(index, c)
 	case c.Found != nil:
 		return s.found(index, c)
+	case c.Verified != nil:
+		return s.verified(index, c)
 	}
 	return fmt.Errorf("journal entry %d is of a kind that this version of failoverd does not know: upgrade this watcher", index)
 }

@@ -46,6 +46,8 @@ type Product struct {
 	Hooks []Hooks `json:"hooks,omitempty"`
 	// Scheduled is the switchover that a person ordered for a later time, nil when there is none.
 	Scheduled *Scheduled `json:"scheduled,omitempty"`
+	// Verification is the latest comparison of the data, nil before the first.
+	Verification *Verification `json:"verification,omitempty"`
 }
 
 // Head is a published document. The journal decides its version, so a document

@@ -1,0 +1,173 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/console"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/verify"
+)
+
+func (c *cli) verifyDataCommand() *cobra.Command {
+	var load int
+	var timeout time.Duration
+	var last, cancel bool
+	var output format
+	cmd := &cobra.Command{
+		Use:   "verify PRODUCT",
+		Short: "Compare the data of the replicas with the master's",
+		Long: `Compares the definition and the rows of every table while the master takes writes, and
+names the table and the key range of each difference. It writes nothing and does not stop
+replication. A row that does not match, or a table without a primary key, is locked at the
+master for at most half a second at a time.
+
+A replica that differs is not promoted, cloned from or given to readers. A replica that is
+equal is no longer in doubt.
+
+The leading watcher does the work, and goes on after Ctrl-C. The same command then follows
+the comparison again. verifyEvery in the product's policy runs it on a schedule.
+
+Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything was compared.`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: c.products,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx, product := cmd.Context(), args[0]
+			if load == 0 || timeout == 0 {
+				return usageError(errors.New("--load and --timeout must be above 0"))
+			}
+			client, err := c.client()
+			if err != nil {
+				return err
+			}
+			var state api.VerifyState
+			switch {
+			case cancel:
+				if err = client.CancelVerify(ctx, product); err == nil {
+					fmt.Fprintf(c.out, "the comparison of %s is cancelled\n", product)
+				}
+				return err
+			case last:
+				state, err = client.Verification(ctx, product)
+			default:
+				state, err = c.compareData(ctx, client, product, api.VerifyRequest{Load: load, Timeout: topology.Duration(timeout)})
+			}
+			if err != nil {
+				return err
+			}
+			if output == asTable {
+				c.printVerification(state)
+			} else if err := c.encode(output, state); err != nil {
+				return err
+			}
+			return verificationError(product, state)
+		},
+	}
+	f := cmd.Flags()
+	f.IntVar(&load, "load", verify.DefaultLoad, "`percent` of the time in which one session reads at the master")
+	f.DurationVar(&timeout, "timeout", verify.DefaultTimeout, "how long to wait for a lagging replica or a busy table")
+	f.BoolVar(&last, "last", false, "show the latest result, and start nothing")
+	f.BoolVar(&cancel, "cancel", false, "stop the comparison that is running")
+	formatFlag(cmd, &output)
+	cmd.MarkFlagsMutuallyExclusive("last", "cancel")
+	cmd.MarkFlagsMutuallyExclusive("output", "cancel")
+	return c.remote(cmd)
+}
+
+// compareData starts a comparison, or joins the one under way, and waits for its end.
+func (c *cli) compareData(ctx context.Context, client *api.Client, product string, ask api.VerifyRequest) (api.VerifyState, error) {
+	state, err := client.Verify(ctx, product, ask)
+	if err != nil {
+		return state, err
+	}
+	began := state.Running.Began
+	if !state.Started {
+		fmt.Fprintf(c.err, "following the comparison that %s started at %s, with its settings\n", state.Running.Actor, at(began))
+	}
+	line := c.newProgressLine()
+	defer line.end()
+	for state.Running != nil && state.Running.Began.Equal(began) {
+		line.show(comparisonProgress(state.Running))
+		select {
+		case <-ctx.Done():
+		case <-time.After(250 * time.Millisecond):
+		}
+		if state, err = client.Verification(ctx, product); err != nil {
+			return state, &exitError{code: exitUnknown, message: explainError(ctx, err).message + "; the comparison may still be running",
+				hint: fmt.Sprintf("\"failoverd verify %s\" follows it again; --cancel stops it, --last shows the result", product)}
+		}
+	}
+	if state.Last == nil || !state.Last.Began.Equal(began) {
+		return state, &exitError{code: exitUnknown, message: "the comparison ended without a result: its watcher lost the leadership",
+			hint: fmt.Sprintf("run \"failoverd verify %s\" again", product)}
+	}
+	return state, nil
+}
+
+func comparisonProgress(r *api.VerifyProgress) string {
+	text := fmt.Sprintf("%d of %d tables, %d of about %d rows", r.Tables, r.OfTables, r.Rows, max(r.Rows, r.OfRows))
+	if r.WaitsFor != "" {
+		text += ", waiting for " + r.WaitsFor
+	}
+	if r.Table != "" {
+		text += ", at " + withoutControls(r.Table)
+	}
+	return text
+}
+
+func (c *cli) printVerification(state api.VerifyState) {
+	if r := state.Running; r != nil {
+		fmt.Fprintf(c.out, "running since %s: %s\n", at(r.Began), comparisonProgress(r))
+	}
+	v := state.Last
+	if v == nil {
+		return
+	}
+	fmt.Fprintf(c.out, "%s and %s of the master %s, read in %s, until %s\n", several(v.Tables, "table"), several(int(v.Rows), "row"),
+		v.Master, console.Age(v.Ended.Sub(v.Began).Milliseconds()), at(v.Ended))
+	styles := map[journal.Equality]console.Style{
+		journal.DataEqual: console.Good, journal.DataDiffers: console.Bad, journal.DataUnknown: console.Warn}
+	for _, r := range v.Replicas {
+		fmt.Fprintf(c.out, "%s: %s\n", r.Server, c.paint(styles[r.Result], string(r.Result)))
+		if r.Why != "" {
+			fmt.Fprintf(c.out, "  %s\n", withoutControls(r.Why))
+		}
+		for _, f := range r.Findings {
+			fmt.Fprintf(c.out, "  %s\n", withoutControls(f.String()))
+		}
+		if r.Omitted > 0 {
+			fmt.Fprintf(c.out, "  and %d more\n", r.Omitted)
+		}
+	}
+}
+
+// withoutControls escapes what a terminal would act on. The name of a table may hold any character.
+func withoutControls(text string) string {
+	if strings.ContainsFunc(text, unicode.IsControl) {
+		return strconv.Quote(text)
+	}
+	return text
+}
+
+func verificationError(product string, state api.VerifyState) error {
+	again := fmt.Sprintf("run \"failoverd verify %s\"", product)
+	switch {
+	case state.Last == nil:
+		return &exitError{code: exitUnknown, message: fmt.Sprintf("the data of %s was never compared", product), hint: again}
+	case state.Result == journal.DataEqual:
+		return nil
+	case state.Result == journal.DataDiffers:
+		return &exitError{code: exitFailed, message: "the data differs", hint: fmt.Sprintf(
+			"check which side is right; \"failoverd rebuild %s SERVER\" replaces a replica's data. After a repair of your own, %s", product, again)}
+	}
+	return &exitError{code: exitUnknown, message: "not everything was compared", hint: "remove the cause, then " + again + " again"}
+}

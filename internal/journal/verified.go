@@ -1,0 +1,53 @@
+package journal
+
+import "github.com/failoverd/failoverd/internal/topology"
+
+// Verified notes the end of a comparison.
+type Verified struct {
+	Product      string       `json:"product"`
+	Verification Verification `json:"verification"`
+	// Doubts are those that the servers had before it began, by name. No other doubt is settled by it.
+	Doubts map[string]topology.Suspicion `json:"doubts,omitempty"`
+}
+
+// verified keeps the result. One of an earlier epoch is about another master, and changes no server.
+func (s *State) verified(index uint64, c Command) error {
+	p, err := s.product(c.Verified.Product)
+	if err != nil {
+		return err
+	}
+	v := c.Verified.Verification
+	if p.Verification != nil && p.Verification.Began.Equal(v.Began) { // proposed again after a lost answer
+		return nil
+	}
+	p.Verification = &v
+	entry := Entry{ID: index, At: c.At, Product: c.Verified.Product, What: "verify", Actor: c.Actor, Via: c.Via, Epoch: v.Epoch,
+		Result: ResultDone, Outcome: string(ResultDone), Why: v.Summary(), Ms: v.Ended.Sub(v.Began).Milliseconds()}
+	if v.Result() != DataEqual {
+		entry.Result, entry.Outcome = ResultFailed, "data "+string(v.Result())
+	}
+	s.record(entry)
+	if v.Epoch != p.Chain.Epoch {
+		return nil
+	}
+	results := map[string]ComparedReplica{}
+	for _, r := range v.Replicas {
+		results[r.Server] = r
+	}
+	p.each(func(server *topology.Server) {
+		r := results[server.Name]
+		equal := r.Result == DataEqual || server.Name == v.Master && v.Result() == DataEqual
+		before, doubted := c.Verified.Doubts[server.Name]
+		switch {
+		case r.Result == DataDiffers:
+			server.Suspect = &topology.Suspicion{Why: "its data differs from that of " + v.Master + r.where(), Since: c.At, Differs: true}
+		case equal && doubted && sameDoubt(server.Suspect, before):
+			server.Suspect = nil
+		}
+	})
+	return nil
+}
+
+func sameDoubt(now *topology.Suspicion, before topology.Suspicion) bool {
+	return now != nil && now.Since.Equal(before.Since) && now.Why == before.Why
+}

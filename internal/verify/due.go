@@ -1,0 +1,52 @@
+package verify
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+const (
+	scheduleEvery = 2 * time.Second
+	// afterPromotion is how long a new master is left alone, unless the schedule is shorter: its caches are cold.
+	afterPromotion = 10 * time.Minute
+)
+
+// due is the product whose scheduled comparison has been due for longest, nil for none.
+func due(state *journal.State, now time.Time) (first *journal.Product) {
+	earliest := now
+	for _, name := range state.Names() {
+		p := state.Products[name]
+		every := time.Duration(p.Chain.Policy.VerifyEvery)
+		paused := p.Chain.Pause != nil && (p.Chain.Pause.Until.IsZero() || now.Before(p.Chain.Pause.Until))
+		if every <= 0 || paused || p.Open != nil || refusal(p) != nil {
+			continue
+		}
+		var at time.Time
+		if v := p.Verification; v != nil && (v.Stopped == "" || v.Epoch == p.Chain.Epoch) { // else a promotion may have stopped it
+			at = v.Ended.Add(every)
+		}
+		if last := p.Chain.Last; last != nil && now.Sub(last.At) < min(every, afterPromotion) {
+			continue
+		}
+		if at.Before(earliest) {
+			first, earliest = p, at
+		}
+	}
+	return first
+}
+
+// refusal says why a comparison can neither begin nor go on, nil when it can.
+func refusal(p *journal.Product) error {
+	switch {
+	case p == nil:
+		return errors.New("the product was removed")
+	case len(p.Chain.Servers) < 2:
+		return errors.New("the product has no replica")
+	case p.Open != nil && p.Open.Plan.Kind.Promotes():
+		return fmt.Errorf("a %s has begun", p.Open.Plan.Kind)
+	}
+	return nil
+}

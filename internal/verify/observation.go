@@ -1,0 +1,81 @@
+package verify
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// observations are what the watchers saw of the servers during a run, by name.
+type observations map[string]observation
+
+type observation struct {
+	// data changes when the server's data is replaced. It is empty until the server was seen.
+	data string
+	// void says why nothing counts that is read there.
+	void error
+	// skips says why it may have missed rows in tables that were compared already.
+	skips error
+}
+
+// incomplete says why the server cannot count as equal, nil when it can.
+func (o observation) incomplete() error {
+	if o.data == "" {
+		return errors.New("the watchers cannot examine it")
+	}
+	return o.skips
+}
+
+// add takes in one look. What speaks against a server once stays.
+func (all observations) add(start topology.Chain, c topology.Case) {
+	assessment := c.Digest()
+	facts := map[string]topology.Facts{}
+	undoubted := c.Chain // it shows the causes of doubt that are still at work
+	undoubted.Servers = slices.Clone(undoubted.Servers)
+	for i, s := range undoubted.Servers {
+		undoubted.Servers[i].Suspect = nil
+		if f, _ := assessment.Facts(s.Name); f != nil {
+			facts[s.Name] = *f
+		}
+	}
+	fitness := undoubted.Fitness(facts)
+	for _, s := range start.Servers {
+		o := all[s.Name]
+		if now, _ := c.Chain.Server(s.Name); now.Addr() != s.Addr() {
+			o.void = fmt.Errorf("%s was removed from the inventory, or got another address", s.Name)
+		}
+		if f, seen := facts[s.Name]; seen {
+			o.void = cmp.Or(o.void, o.see(s, f))
+		}
+		for _, u := range fitness.Unmet(s.Name) {
+			if u.Requirement == topology.ReqCompleteData {
+				o.skips = fmt.Errorf("it may still miss rows: %s", u.Found)
+			}
+		}
+		for _, r := range topology.Requirements {
+			if r.Essential && assessment.Fails(s.Name, r.Name) { // it may be somebody else's server
+				o.void = fmt.Errorf("%s fails the requirement %s: see \"failoverd doctor %s\"", s.Name, r.Name, start.Product)
+			}
+		}
+		all[s.Name] = o
+	}
+}
+
+// see returns why the server cannot be compared, nil when it can.
+func (o *observation) see(s topology.Server, f topology.Facts) error {
+	data := f.UUID
+	if f.Clone != nil {
+		data += " " + f.Clone.Begun
+	}
+	switch o.data = cmp.Or(o.data, data); {
+	case o.data != data || f.Clone != nil && f.Clone.State == topology.CloneInProgress:
+		return fmt.Errorf("the data of %s was replaced meanwhile", s.Name)
+	case s.Seat != topology.Master && f.Link != nil && f.Link.Delay > 0:
+		return fmt.Errorf("it is a delayed replica (SOURCE_DELAY of %s)", time.Duration(f.Link.Delay))
+	}
+	return nil
+}

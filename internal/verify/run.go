@@ -1,0 +1,121 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// run is a Comparison of a chain that may change under it.
+type run struct {
+	Comparison
+	watcher Watcher
+	chain   topology.Chain // as it was at the start
+	order   Order
+	began   time.Time
+	stop    context.CancelCauseFunc
+	seen    observations
+}
+
+const (
+	watchEvery = 100 * time.Millisecond
+	// askTimeout bounds a look at the servers, and the commit of the result.
+	askTimeout = 10 * time.Second
+)
+
+func (r *run) running() *Running {
+	return &Running{Began: r.began, Actor: r.order.Actor, Progress: r.Progress()}
+}
+
+func (r *run) compare(ctx context.Context, open func(topology.Server) Server) journal.Verification {
+	r.seen = observations{}
+	r.observe(ctx, true)
+	for _, s := range r.chain.Servers {
+		server := open(s)
+		defer server.Close()
+		if s.Seat == topology.Master {
+			r.Master = server
+			continue
+		}
+		replica := NewReplica(s.Name, server)
+		replica.failed = r.seen[s.Name].void
+		r.Replicas = append(r.Replicas, replica)
+	}
+	watching, unwatch := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for pause(watching, watchEvery); watching.Err() == nil; pause(watching, watchEvery) {
+			r.observe(ctx, false)
+		}
+	})
+	err := r.Run(ctx)
+	unwatch()
+	wg.Wait()
+	r.observe(ctx, ctx.Err() == nil)
+	return r.result(cmp.Or(context.Cause(ctx), err))
+}
+
+// observe stops the run when the master changes, and notes what happens to the servers.
+func (r *run) observe(ctx context.Context, look bool) {
+	p := r.watcher.State().Products[r.chain.Product]
+	err := refusal(p)
+	if err == nil && p.Chain.Epoch != r.chain.Epoch {
+		err = fmt.Errorf("%s became the master", p.Chain.Master())
+	}
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+		defer cancel()
+		var c topology.Case
+		if c, err = r.watcher.Case(ctx, r.chain.Product, look); err == nil {
+			r.seen.add(r.chain, c)
+		}
+	}
+	master := r.seen[r.chain.Master()]
+	if master.void = cmp.Or(master.void, err); master.void != nil {
+		r.seen[r.chain.Master()] = master
+		r.stop(master.void)
+	}
+}
+
+func (r *run) result(stopped error) journal.Verification {
+	progress := r.Progress()
+	v := journal.Verification{Epoch: r.chain.Epoch, Master: r.chain.Master(), Began: r.began, Ended: time.Now().UTC(),
+		Tables: progress.Tables, Rows: progress.Rows}
+	if stopped != nil {
+		v.Stopped = stopped.Error()
+	}
+	for _, replica := range r.Replicas {
+		seen := r.seen[replica.name]
+		// A replica that follows a new master is ahead of the old one, whatever is locked there.
+		if void := cmp.Or(r.seen[v.Master].void, seen.void); void != nil {
+			replica.failed, replica.findings = void, nil
+		}
+		v.Replicas = append(v.Replicas, replica.Result(cmp.Or(stopped, seen.incomplete())))
+	}
+	return v
+}
+
+// record commits the result, also that of a run which was cancelled.
+func (r *run) record(ctx context.Context, v journal.Verification) error {
+	if errors.Is(context.Cause(ctx), ErrNotLeading) {
+		return ErrNotLeading
+	}
+	verified := &journal.Verified{Product: r.chain.Product, Verification: v, Doubts: map[string]topology.Suspicion{}}
+	for _, s := range r.chain.Servers {
+		if s.Suspect != nil {
+			verified.Doubts[s.Name] = *s.Suspect
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)
+	defer cancel()
+	_, err := retry(ctx, askTimeout, func() (uint64, error) {
+		return r.watcher.Propose(ctx, journal.Command{At: v.Ended, Actor: r.order.Actor, Via: r.order.Via, Verified: verified})
+	})
+	return err
+}

@@ -1,0 +1,152 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Service runs the comparisons of the watcher that leads, at most one for each product.
+type Service struct {
+	Watcher Watcher
+	// Open does not connect yet.
+	Open   func(topology.Server) Server
+	Logger hclog.Logger
+
+	mu   sync.Mutex
+	runs map[string]*run // nil while this watcher does not lead
+	wg   sync.WaitGroup
+}
+
+// Watcher is what the leader knows.
+type Watcher interface {
+	State() *journal.State
+	// Case is what the watchers see of a chain. With look they examine the servers first.
+	Case(ctx context.Context, product string, look bool) (topology.Case, error)
+	Propose(ctx context.Context, c journal.Command) (plan uint64, err error)
+}
+
+// Order asks for a comparison. Load and Timeout are those of Comparison, the defaults when zero.
+type Order struct {
+	Actor, Via string
+	Load       int
+	Timeout    time.Duration
+}
+
+// The defaults of an Order.
+const (
+	DefaultLoad    = 50
+	DefaultTimeout = time.Minute
+)
+
+// Running is a comparison under way.
+type Running struct {
+	Began time.Time `json:"began"`
+	Actor string    `json:"actor"`
+	Progress
+}
+
+// ErrNotLeading is returned while Run does not run.
+var ErrNotLeading = errors.New("this watcher does not lead")
+
+// Run starts the comparisons that are due, and ends all when ctx ends.
+func (s *Service) Run(ctx context.Context) {
+	s.mu.Lock()
+	s.runs = map[string]*run{}
+	s.mu.Unlock()
+	for pause(ctx, scheduleEvery); ctx.Err() == nil; pause(ctx, scheduleEvery) {
+		s.mu.Lock()
+		if len(s.runs) == 0 { // products may share hosts
+			if p := due(s.Watcher.State(), time.Now()); p != nil {
+				s.start(ctx, p.Chain, Order{Actor: "failoverd"})
+			}
+		}
+		s.mu.Unlock()
+	}
+	s.mu.Lock()
+	for _, r := range s.runs {
+		r.stop(ErrNotLeading)
+	}
+	s.runs = nil
+	s.mu.Unlock()
+	s.wg.Wait()
+}
+
+// Start begins a comparison that outlasts ctx. When one is under way, it returns that one, and started is false.
+func (s *Service) Start(ctx context.Context, p *journal.Product, o Order) (_ *Running, started bool, err error) {
+	s.mu.Lock()
+	leads := s.runs != nil
+	s.mu.Unlock()
+	if !leads {
+		return nil, false, ErrNotLeading
+	}
+	if err := refusal(p); err != nil {
+		return nil, false, err
+	}
+	master, _ := p.Chain.At(topology.Master)
+	server := s.Open(master)
+	defer server.Close()
+	if _, err := server.Check(ctx); err != nil {
+		return nil, false, fmt.Errorf("the master %s cannot be read: %w", master.Name, err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.runs == nil {
+		return nil, false, ErrNotLeading
+	}
+	if started = s.runs[p.Chain.Product] == nil; started {
+		s.start(ctx, p.Chain, o)
+	}
+	return s.runs[p.Chain.Product].running(), started, nil
+}
+
+// start needs the lock.
+func (s *Service) start(ctx context.Context, chain topology.Chain, o Order) {
+	ctx, stop := context.WithCancelCause(context.WithoutCancel(ctx))
+	r := &run{watcher: s.Watcher, chain: chain, order: o, began: time.Now().UTC(), stop: stop}
+	r.Load, r.Timeout = cmp.Or(o.Load, DefaultLoad), cmp.Or(o.Timeout, DefaultTimeout)
+	s.runs[chain.Product] = r
+	log := s.Logger.With("product", chain.Product)
+	log.Info("comparison started", "actor", o.Actor)
+	s.wg.Go(func() {
+		defer stop(nil)
+		v := r.compare(ctx, s.Open)
+		if err := r.record(ctx, v); err != nil {
+			log.Warn("comparison is not in the history", "summary", v.Summary(), "error", err)
+		} else {
+			log.Info("comparison ended", "result", v.Result(), "summary", v.Summary())
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.runs, chain.Product)
+	})
+}
+
+// Running returns the product's comparison until its result is in the journal, else nil.
+func (s *Service) Running(product string) *Running {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r := s.runs[product]; r != nil {
+		return r.running()
+	}
+	return nil
+}
+
+// Cancel ends the product's comparison, and says whether there is one.
+func (s *Service) Cancel(product, actor string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.runs[product]
+	if r != nil {
+		r.stop(fmt.Errorf("%s cancelled it", actor))
+	}
+	return r != nil
+}
