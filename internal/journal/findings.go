@@ -2,6 +2,7 @@ package journal
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -37,4 +38,36 @@ func (s *State) found(index uint64, c Command) error {
 		}
 	})
 	return nil
+}
+
+// cloned gives a server the doubt of its donor, which is named by its address, in place of its own.
+func (p *Product) cloned(name, donor string, at time.Time) {
+	var doubt *topology.Suspicion
+	for _, s := range p.Chain.Servers {
+		if s.Addr() == donor && s.Suspect != nil {
+			doubt = s.Suspect.Inherited("it was cloned from " + s.Name)
+			doubt.Since = at
+		}
+	}
+	p.each(func(s *topology.Server) {
+		if s.Name == name {
+			s.Suspect = doubt
+		}
+	})
+}
+
+// doubtBesideMaster follows the promotion of a doubted server, which only a person can order. Its data is the chain's
+// from then on, and all others may differ from it.
+func (p *Product) doubtBesideMaster(at time.Time) {
+	master, _ := p.Chain.At(topology.Master)
+	if master.Suspect == nil {
+		return
+	}
+	doubt := master.Suspect.Inherited("it was not compared with the new master " + master.Name)
+	doubt.Since = at
+	p.each(func(s *topology.Server) {
+		if s.Suspect = doubt; s.Name == master.Name {
+			s.Suspect = nil
+		}
+	})
 }

@@ -98,6 +98,8 @@ func (p *Product) effect(step promote.Step, note promote.Note, at time.Time) {
 				s.CloneMark = note.Clone
 			}
 		})
+	case promote.Cloned:
+		p.cloned(step.Server, note.Donor, at)
 	case promote.Detached:
 		if step.Server == p.Chain.Attached {
 			p.Chain.Attached = ""
@@ -218,6 +220,8 @@ func (p *Product) promoted(after topology.Chain, at time.Time) {
 		return now.Standing == topology.Quarantined && s.Standing != topology.Quarantined
 	})
 	p.seat(after.Servers)
+	p.Chain.UnknownAckers = nil
+	p.doubtBesideMaster(at)
 	if pardon { // the chain now has the rows that were errant: the others are examined again
 		p.each(func(s *topology.Server) { s.Real = topology.GTIDSet{} })
 	}

@@ -69,6 +69,7 @@ const (
 	Applying         Goal = "applying"
 	Freed            Goal = "freed"
 	Killed           Goal = "killed"
+	Reconnected      Goal = "reconnected"
 )
 
 // Step is one goal and the server that it is about. It is plain data.
@@ -91,6 +92,8 @@ type Step struct {
 	// Silent are those of Ackers that did not answer when the plan was made. The steps revoked and fed ask them only
 	// when the others are not enough, because each costs a second.
 	Silent []string `json:"silent,omitempty"`
+	// Except are transactions that fed does not ask for: somebody wrote them at a replica.
+	Except topology.GTIDSet `json:"except,omitzero"`
 	// Lossy lets fed go on without the servers that cannot be reached: a person accepted the loss.
 	Lossy bool `json:"lossy,omitempty"`
 	// Dead says of a disarmed step that a person answers for it: the server does not run.
@@ -226,6 +229,8 @@ type Note struct {
 	// received then, "none" for none.
 	Errant topology.GTIDSet `json:"errant,omitzero"`
 	Clone  string           `json:"clone,omitempty"`
+	// Donor is the address that a cloned step found the data to come from.
+	Donor string `json:"donor,omitempty"`
 	// Burned are the GTIDs that a sole or harmless step is about and a burned step took out of
 	// use, and Absent the servers that could not be asked whether they hold them.
 	Burned topology.GTIDSet `json:"burned,omitzero"`

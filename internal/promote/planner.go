@@ -62,9 +62,11 @@ func planReopen(p *topology.Assessment, v topology.Verdict) Plan {
 			plan.Steps = append(plan.Steps, Step{Goal: Armed, Server: acker, Source: v.Server, Lenient: true})
 		}
 	}
-	plan.Steps = append(plan.Steps,
-		Step{Goal: Detached, Server: v.Server, Lenient: true}, // it booted with the link it had
-		Step{Goal: Writable, Server: v.Server})
+	master, _ := p.Chain.Server(v.Server)
+	if facts, _ := p.Facts(v.Server); facts == nil || !p.Chain.FedFromOutside(master, facts) { // it booted with the link it had
+		plan.Steps = append(plan.Steps, Step{Goal: Detached, Server: v.Server, Lenient: true})
+	}
+	plan.Steps = append(plan.Steps, Step{Goal: Writable, Server: v.Server})
 	return plan
 }
 
@@ -91,7 +93,15 @@ func planMend(p *topology.Assessment, v topology.Verdict) Plan {
 	case v.Rule == topology.RuleGTIDsReusable:
 		return planBurn(p, v.Server)
 	case v.Rule == topology.RuleApplierStopped:
-		return Plan{Kind: Mend, Steps: []Step{{Goal: Applying, Server: v.Server}}}
+		return Plan{Kind: Mend, Steps: []Step{{Goal: Applying, Server: v.Server, Source: p.SourceFor(v.Server).Name}}}
+	case v.Rule == topology.RuleCloneBlocked:
+		return Plan{Kind: Mend, Steps: []Step{{Goal: Freed, Server: v.Server}}}
+	case v.Rule == topology.RuleAckersStuck:
+		var steps []Step
+		for _, acker := range p.Counted(p.Chain.Ackers, nil) {
+			steps = append(steps, Step{Goal: Reconnected, Server: acker, Lenient: true})
+		}
+		return Plan{Kind: Mend, Steps: append(steps, Step{Goal: Released, Server: v.Server, Lenient: true})}
 	case v.Rule == topology.RuleEventsAsleep:
 		return Plan{Kind: Mend, Steps: []Step{{Goal: Awake, Server: v.Server, Others: p.Chain.DisabledEvents}}}
 	case v.Server == p.Chain.Master():

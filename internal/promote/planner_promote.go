@@ -59,7 +59,8 @@ func failover(p *topology.Assessment, target string) Plan {
 		// The target too when it does not acknowledge: a thawed master must not go on feeding it.
 		{Goal: Revoked, Server: target, Others: orphans, Ackers: ackers, Need: need, Silent: silent},
 		{Goal: Drained, Server: target},
-		{Goal: Fed, Server: target, Others: survivors, Ackers: ackers, Need: need, Silent: silent, Floor: floor(chain)},
+		{Goal: Fed, Server: target, Others: survivors, Ackers: ackers, Need: need, Silent: silent, Floor: floor(chain),
+			Except: p.WrittenAtReplicas()},
 	}
 	if p.Doubted(target) {
 		plan.Steps = append(plan.Steps, Step{Goal: Harmless, Server: target})
@@ -93,8 +94,10 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 	p := c.Digest()
 	chain := c.Chain
 	target, why := p.Target()
+	best := target
 	if to != "" {
 		server, known := chain.Server(to)
+		unable := p.Unable(to, topology.AsMaster)
 		switch {
 		case !known:
 			return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, to, names(chain))}}
@@ -102,14 +105,19 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 			return nil, Refusal{[]string{to + " is the master already"}}
 		case server.Seat == topology.Dump:
 			return nil, Refusal{[]string{to + " is the dump slave and is never promoted"}}
+		case to == target:
+		case unable != nil:
+			return nil, Refusal{[]string{unable.Refusal(to, topology.AsMaster)}}
 		case server.Standing != topology.In || !p.Up(to):
 			return nil, Refusal{[]string{fmt.Sprintf("%s is not in rotation or does not answer (%s, %s)", to, server.Standing, p.Contacts(to))}}
 		}
-		if target != "" {
-			target = to // any server that can be fed from the same ackers
+		if target != "" && target != to { // any server that can be fed from the same ackers
+			if target, why = to, p.NoHeir(to); why != "" {
+				target = ""
+			}
 		}
 	}
-	if facts, _ := p.Facts(chain.Master()); target != "" && p.Up(chain.Master()) && facts != nil && facts.Open() && p.Hanging() == 0 && p.Stalled() == 0 && !p.LostData() {
+	if facts, _ := p.Facts(chain.Master()); best != "" && p.Up(chain.Master()) && facts != nil && facts.Open() && p.Hanging() == 0 && p.Stalled() == 0 && !p.LostData() {
 		return nil, Refusal{[]string{fmt.Sprintf("master %s answers and is open: \"failoverd switchover %s\" hands over without cutting off clients", chain.Master(), chain.Product)}}
 	}
 	var plan Plan
@@ -136,12 +144,13 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 	return &plan, nil
 }
 
-// stranded goes behind the reason for a promotion: servers that run an older MySQL than the next master.
+// stranded goes behind the reason for a promotion: servers that run an older MySQL than the next master, and what is outside
+// the chain.
 func stranded(p *topology.Assessment, target string) string {
 	if text := p.Stranded(target); text != "" {
-		return ". " + text
+		return ". " + text + p.LeftOutside()
 	}
-	return ""
+	return p.LeftOutside()
 }
 
 // lossy is the failover that goes on without what cannot be reached.
@@ -153,6 +162,10 @@ func lossy(p *topology.Assessment, target string) Plan {
 		if s, _ := p.Chain.Server(acker); !p.Up(acker) || s.Standing != topology.In || s.Seat == topology.Master {
 			loss.Absent = append(loss.Absent, acker)
 		}
+	}
+	loss.Absent = append(loss.Absent, p.Chain.UnknownAckers...)
+	if u := p.Barred(target, topology.AsMaster); u != nil {
+		loss.Reasons = []string{fmt.Sprintf("%s may lack acknowledged rows (%s)", target, u)}
 	}
 	plan.Loss = &loss
 	for i, s := range plan.Steps[:plan.Commit] {
@@ -188,6 +201,9 @@ func floor(chain topology.Chain) topology.GTIDSet {
 // whole, whatever the policy wants.
 func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	ackers, arm, adopt := newAckers(p, after)
+	if arm == "" && len(ackers) > 0 && plan.Kind == Switchover && len(plan.Steps) > 0 { // no third server can
+		ackers = union(ackers, plan.From)
+	}
 	after.Ackers, after.Acks = ackers, min(1, len(ackers))
 	plan.After, plan.Epoch = &after, after.Epoch
 	var before []Step
@@ -219,12 +235,13 @@ func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 		plan.Steps = append(plan.Steps, Step{Goal: Following, Server: plan.From, Source: plan.Target, Lenient: true})
 	}
 	plan.Steps = append(plan.Steps, Step{Goal: Awake, Server: plan.Target, Others: p.Chain.DisabledEvents, Lenient: true})
+	then := p.As(after)
 	for _, s := range after.Servers {
-		source := after.SourceOf(s.Name)
+		source := then.SourceFor(s.Name).Name
 		if s.Standing != topology.In || s.Name == plan.Target || !p.Up(s.Name) || (s.Name == arm && adopt) || (s.Name == plan.From && alone) {
 			continue
 		}
-		if p.Chain.SourceOf(s.Name) != source {
+		if p.Chain.SourceOf(s.Name) != source || !follows(p, s.Name, source) {
 			plan.Steps = append(plan.Steps, Step{Goal: Following, Server: s.Name, Source: source, Lenient: true})
 		}
 	}
@@ -257,23 +274,31 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 	if next == p.Chain.Master() {
 		next = "" // it is the master that failed or hands over
 	}
-	if next != "" && candidate.Standing == topology.In && p.Up(next) && !lags(p, after, next) && !p.Stuck(next) && !p.Older(next, master) {
+	if next != "" && candidate.Standing == topology.In && goodAcker(p, next, master) && !lags(p, after, next) && !p.Stuck(next) && !p.Older(next, master) {
 		return union(ackers, next), next, !follows(p, next, master)
 	}
 	if facts, _ := p.Facts(next); next != "" && ((facts == nil || !p.Up(next)) && mayFollow(p.Chain, next, master) || follows(p, next, master)) {
 		ackers = union(ackers, next) // silent, and perhaps armed
 	}
-	if dump, ok := after.At(topology.Dump); ok && dump.Standing == topology.In && p.Up(dump.Name) && !lags(p, after, dump.Name) &&
+	if dump, ok := after.At(topology.Dump); ok && dump.Standing == topology.In && goodAcker(p, dump.Name, master) && !lags(p, after, dump.Name) &&
 		(!p.Older(dump.Name, master) || next == "" || candidate.Standing != topology.In || !p.Up(next)) {
 		return union(ackers, dump.Name), dump.Name, true
 	}
-	if next != "" && candidate.Standing == topology.In && p.Up(next) {
+	if next != "" && candidate.Standing == topology.In && p.Up(next) && p.Unable(next, topology.AsAcker) == nil {
 		return union(ackers, next), next, !follows(p, next, master) // late, but the only one
 	}
 	if len(ackers) == 0 && candidate.Name != "" {
 		ackers = []string{candidate.Name} // the first that returns acknowledges
 	}
 	return ackers, "", false
+}
+
+// goodAcker says that the server answers, meets the requirements, and has no writes of a person that the next master lacks.
+func goodAcker(p *topology.Assessment, name, master string) bool {
+	theirs, _ := p.Facts(name)
+	ours, _ := p.Facts(master)
+	errant := theirs != nil && ours != nil && !ours.Held().Contains(theirs.Held().Common(p.WrittenAtReplicas()))
+	return p.Up(name) && p.Barred(name, topology.AsAcker) == nil && !errant
 }
 
 // mayFollow says that a server without new facts may be attached to the next master, and armed. There are several
@@ -366,6 +391,7 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 	case tf.WritesHeldBy != "":
 		say("%s at %s holds the global read lock, as a backup does: wait until it ends", tf.WritesHeldBy, target.Name)
 	}
+	reasons = append(reasons, againstHandover(p.Fitness, old, target.Name)...)
 	if errant := p.Errant(target.Name); !errant.Empty() {
 		say("%s holds %d errant transactions: %s", target.Name, errant.Count(), errant)
 	}
@@ -375,10 +401,24 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 		}
 	}
 	if chain.Policy.Durability == topology.SemiSync && len(reasons) == 0 {
-		// In a chain of two the old master acknowledges for the new one.
-		if _, arm, _ := newAckers(p, chain.Promoted(target.Name, topology.In, "")); arm == "" && len(chain.Servers) > 2 {
-			say("no server could acknowledge for %s: neither a slave nor the dump slave answers", target.Name)
+		// Where no third server can, the old master acknowledges for the new one.
+		after := chain.Promoted(target.Name, topology.In, "")
+		if _, arm, _ := newAckers(p, after); arm == "" && p.As(after).Unable(old, topology.AsAcker) != nil {
+			say("no server could acknowledge for %s: see \"failoverd doctor %s\"", target.Name, chain.Product)
 		}
+	}
+	return reasons
+}
+
+// againstHandover is what the requirements have against a switchover. It is asked for the plan, and again with new facts
+// before the master becomes read-only.
+func againstHandover(f *topology.Fitness, old, target string) (reasons []string) {
+	if u := f.Barred(target, topology.AsMaster); u != nil {
+		reasons = append(reasons, u.Refusal(target, topology.AsMaster))
+	}
+	if channels := f.OutsideChannels(); channels != "" {
+		reasons = append(reasons, fmt.Sprintf("master %s replicates from outside the chain (%s), and would go on writing as a replica: remove the "+
+			"channel there (STOP REPLICA, RESET REPLICA ALL), switch over, and set it up at %s", old, channels, target))
 	}
 	return reasons
 }

@@ -11,6 +11,7 @@ import (
 // least useful healthy server. Where data would be lost by it, it is refused; with
 // acceptLoss it goes on, and the Loss in the plan says what that is.
 func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss bool) (*Plan, error) {
+	c.Overwrite = name
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)
 	facts, _ := p.Facts(name)
@@ -25,8 +26,8 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 		return nil, Refusal{[]string{fmt.Sprintf("%s does not answer (%s)", name, p.Contacts(name))}}
 	case name == c.Refilling:
 		return nil, Refusal{[]string{fmt.Sprintf("the dump service fills %s from a copy in an object store, until a server can be copied: \"failoverd status %s\" says how far it is", name, chain.Product)}}
-	case server.Standing == topology.In && !broken(facts):
-		return nil, Refusal{[]string{fmt.Sprintf("%s is in rotation and its applier has no error: only what is quarantined, out of rotation or broken is rebuilt", name)}}
+	case server.Standing == topology.In && !broken(facts) && p.Untrusted(name) == nil:
+		return nil, Refusal{[]string{fmt.Sprintf("%s is in rotation and its applier has no error: only what is quarantined, out of rotation, doubted or broken is rebuilt", name)}}
 	case p.HoldsUp(name) != "":
 		return nil, Refusal{[]string{p.HoldsUp(name) + ": commits would wait for the copy, and the copy for them. In a chain of two, set durability: async for as long as the rebuild takes"}}
 	}
@@ -43,6 +44,9 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 		return nil, *refusal
 	}
 	plan := rebuild(p, name, donor)
+	if facts != nil && facts.Open() { // the rules leave a server with foreign data as it is
+		plan.Steps = slices.Insert(plan.Steps, 0, Step{Goal: Fenced, Server: name})
+	}
 	if server.Standing != topology.Quarantined {
 		// From here on it is what any quarantined server is, should this plan give way.
 		steps, err := leave(p, Step{Goal: Standing, Server: name, Standing: topology.Quarantined, Why: "its rebuild was asked for by " + actor})

@@ -29,7 +29,19 @@ func planFreed(p *topology.Assessment, change topology.AckerChange) Plan {
 	if len(change.Grow) > 0 {
 		steps = reform(p, change)
 		steps = slices.Insert(steps, 1, free) // the journal's set has grown
-		steps = slices.Insert(steps, slices.IndexFunc(steps, func(s Step) bool { return s.Goal == Released }), open)
+		at := slices.IndexFunc(steps, func(s Step) bool { return s.Goal == Released })
+		if at < 0 { // the master goes on alone
+			at = len(steps)
+		}
+		steps = slices.Insert(steps, at, open)
+	}
+	if facts, _ := p.Facts(master); facts != nil && facts.ConnectionsFull { // an acker logs in before new commits use up the connections again
+		for _, acker := range change.Set(p.Chain.Ackers) {
+			if p.Up(acker) && acker != master {
+				at := slices.IndexFunc(steps, func(s Step) bool { return s.Goal == Writable })
+				steps = slices.Insert(steps, at, Step{Goal: Received, Server: acker, Source: master, Lenient: true})
+			}
+		}
 	}
 	return Plan{Kind: Reform, Target: master, Steps: steps}
 }
@@ -97,11 +109,14 @@ func reform(p *topology.Assessment, change topology.AckerChange) []Step {
 func ForRaise(c topology.Case, name, actor, reason string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)
+	barred := p.Barred(name, topology.AsMaster|topology.AsAcker)
 	switch {
 	case !known:
 		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, name, names(chain))}}
 	case server.Seat != topology.Slave:
 		return nil, Refusal{[]string{fmt.Sprintf("%s is the %s; only a slave can change places with the candidate", name, server.Seat)}}
+	case barred != nil:
+		return nil, Refusal{[]string{barred.Refusal(name, barred.Bars)}}
 	case server.Standing != topology.In || !p.Up(name):
 		return nil, Refusal{[]string{fmt.Sprintf("%s is not in rotation or does not answer (%s)", name, p.Contacts(name))}}
 	case !p.Up(chain.Master()):
@@ -145,7 +160,7 @@ func raise(p *topology.Assessment, name string) Plan {
 		}
 	}
 	if candidate.Standing == topology.In && p.Up(candidate.Name) {
-		steps = append(steps, Step{Goal: Following, Server: candidate.Name, Source: after.SourceOf(candidate.Name), Lenient: true})
+		steps = append(steps, Step{Goal: Following, Server: candidate.Name, Source: p.As(after).SourceFor(candidate.Name).Name, Lenient: true})
 	}
 	return Plan{Kind: Raise, Target: name, Steps: append(steps, Step{Goal: Published})}
 }
@@ -199,7 +214,7 @@ func leave(p *topology.Assessment, out Step) ([]Step, error) {
 		}
 	}
 	for _, s := range after.Servers {
-		if source := after.SourceOf(s.Name); s.Standing == topology.In && p.Up(s.Name) && source != "" && source != chain.SourceOf(s.Name) {
+		if source := p.As(after).SourceFor(s.Name).Name; s.Standing == topology.In && p.Up(s.Name) && source != p.SourceFor(s.Name).Name {
 			steps = append(steps, Step{Goal: Following, Server: s.Name, Source: source, Lenient: true})
 		}
 	}

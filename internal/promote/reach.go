@@ -80,8 +80,9 @@ func init() { // not a literal, because reach functions refer to the table's use
 		{Harmless, "It is known whether what the server holds and its chain does not changed rows or definitions: it was read from the binary log.", harmless},
 		{Awake, "The scheduled events that came to the master by replication run there.", awake},
 		{Applying, "The server's applier runs, or was started and did not stop again at once. A relay log that it cannot read is fetched again while others hold what is in it.", applying},
+		{Reconnected, "The server's receiver has made a new connection to its source.", reconnected},
 		{Killed, "The server's guard has killed mysqld. In a fence, a server that is not certainly killed is fenced by SQL.", killed},
-		{Freed, "No statement that waits for an acknowledgement keeps others from logging in at the server; if one did, clients were cut off, and the server is closed.", freed},
+		{Freed, "No commit that waits for an acknowledgement keeps others from logging in at the server or holds up a clone; if one did, clients were cut off, and the server is closed.", freed},
 	}
 }
 
@@ -137,6 +138,11 @@ func (s stepContext) ends(ctx context.Context) (Server, topology.Facts, error) {
 	}
 	facts, err := source.Look(ctx)
 	return server, facts, err
+}
+
+// fitness asks the requirements about one server, with facts that were just read.
+func (s stepContext) fitness(name string, facts topology.Facts) *topology.Fitness {
+	return s.chain.Fitness(map[string]topology.Facts{name: facts})
 }
 
 // recorded is the goal of steps whose effect is in the journal alone.

@@ -1,6 +1,7 @@
 package promote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -149,6 +150,9 @@ func fed(ctx context.Context, s stepContext) (string, error) {
 		if err != nil {
 			return "", err
 		}
+		if err := s.mayBeMaster(s.fitness(s.step.Server, facts)); err != nil {
+			return "", err
+		}
 		missing := s.step.Floor.Minus(facts.Executed)
 		if missing.Empty() {
 			s.proved(facts.Executed)
@@ -159,13 +163,25 @@ func fed(ctx context.Context, s stepContext) (string, error) {
 	return "", short
 }
 
+// mayBeMaster is nil unless the requirements bar the target, and no person has accepted that.
+func (s stepContext) mayBeMaster(f *topology.Fitness) error {
+	if u := f.Barred(s.step.Server, topology.AsMaster); u != nil && !s.step.Lossy {
+		return errors.New(u.Refusal(s.step.Server, topology.AsMaster))
+	}
+	return nil
+}
+
 // feedAll feeds the target from each of the named servers, and returns how many ackers
 // among them have nothing more.
 func feedAll(ctx context.Context, s stepContext, target Server, names []string) (in int, notes []string, err error) {
 	seen := lookTogether(ctx, s, append([]string{s.step.Server}, names...))
+	fitness := s.chain.Fitness(seen.facts())
+	if err := s.mayBeMaster(fitness); err != nil {
+		return 0, nil, err
+	}
 	for i, all := 0, len(names); i < len(names); i++ {
 		name := names[i]
-		note, err := feed(ctx, s, target, name, len(names) > all, seen)
+		note, err := feed(ctx, s, target, name, len(names) > all, seen, fitness)
 		switch {
 		case (errors.Is(err, errStuck) || errors.Is(err, errPartial)) && i < all:
 			names = append(names, name) // others may have what it cannot give: it is asked again after them
@@ -196,7 +212,7 @@ var errPartial = errors.New("it does not hold everything")
 
 // feed lets target copy from one survivor what it lacks. When it is the only one that
 // may have what another is stuck with, it is given as much time as an acker.
-func feed(ctx context.Context, s stepContext, target Server, name string, only bool, seen looks) (string, error) {
+func feed(ctx context.Context, s stepContext, target Server, name string, only bool, seen looks, fitness *topology.Fitness) (string, error) {
 	info, survivor, err := s.named(name)
 	if err != nil {
 		return "", err
@@ -216,17 +232,20 @@ func feed(ctx context.Context, s stepContext, target Server, name string, only b
 			return "", err
 		}
 	}
+	if s.chain.Emptied(info, theirs) {
+		return "", errors.New("it has a new data directory, and vouches for nothing")
+	}
 	ours, err := seen.at(ctx, s.step.Server, target)
 	if err != nil {
 		return "", err
 	}
-	more := theirs.Held().Minus(ours.Executed).Minus(s.chain.TakenBack(theirs))
+	more := theirs.Held().Minus(ours.Executed).Minus(s.chain.TakenBack(theirs)).Minus(s.step.Except)
 	if more.Empty() {
 		return "", nil
 	}
 	clear(seen) // the servers change from here on, and it takes its time
-	if len(theirs.Partial) > 0 {
-		return "", fmt.Errorf("%w (%s)", errPartial, strings.Join(theirs.Partial, ", "))
+	if u := cmp.Or(fitness.Untrusted(name), s.fitness(name, theirs).Untrusted(name)); u != nil {
+		return "", fmt.Errorf("%w (%s)", errPartial, u)
 	}
 	if theirs.Link != nil && theirs.Link.SQLError != "" && !more.Minus(theirs.Executed).Empty() {
 		if err := restart(ctx, s, survivor); err != nil {
@@ -287,6 +306,17 @@ func lookTogether(ctx context.Context, s stepContext, names []string) looks {
 		return err
 	})
 	return out
+}
+
+// facts are those of the servers that answered.
+func (l looks) facts() map[string]topology.Facts {
+	all := make(map[string]topology.Facts, len(l))
+	for name, seen := range l {
+		if seen.err == nil {
+			all[name] = seen.facts
+		}
+	}
+	return all
 }
 
 // at is what was seen of the server, or a new look at it.

@@ -2,6 +2,7 @@ package promote
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/failoverd/failoverd/internal/topology"
@@ -43,7 +44,16 @@ func following(ctx context.Context, s stepContext) (string, error) {
 			return "", err
 		}
 	}
-	note, here := "", facts.Link != nil && facts.Link.SourceAddr == source.Addr() && facts.Link.AutoPosition
+	note, err := relink(ctx, s, server, facts, source)
+	if s.plan.Kind == Failover { // the old source is lost, and must not be heard again
+		return note, err
+	}
+	return note, leaveRunning(ctx, server, facts, err)
+}
+
+// relink proves a closed server and has it replicate from the source.
+func relink(ctx context.Context, s stepContext, server Server, facts topology.Facts, source topology.Server) (note string, err error) {
+	here := facts.Link != nil && facts.Link.SourceAddr == source.Addr() && facts.Link.AutoPosition
 	if facts.Link != nil && !here {
 		if note, err = endLink(ctx, s, server, facts); err != nil {
 			return "", err
@@ -57,9 +67,12 @@ func following(ctx context.Context, s stepContext) (string, error) {
 			return "", err
 		}
 	}
-	mayAck := s.chain.MayAckUnder(s.step.Server, source.Name)
+	mayAck := s.fitness(s.step.Server, facts).Offers(s.step.Server, source.Name)
 	if here {
-		return "", follow(ctx, server, facts, mayAck)
+		if err := follow(ctx, server, facts, mayAck); err != nil || !facts.Link.Drifted() {
+			return "", err
+		}
+		return "corrected: " + facts.Link.Drift, connected(ctx, s, server)
 	}
 	if facts.ReplicaSemiSync != mayAck {
 		if err := server.SetReplicaSemiSync(ctx, mayAck); err != nil {
@@ -89,16 +102,17 @@ func follow(ctx context.Context, server Server, facts topology.Facts, mayAck boo
 			return err
 		}
 	}
-	if facts.Link.HeartbeatTooLong() && facts.Link.IO != topology.Off {
+	stopped := facts.Link.IO == topology.Off
+	if (facts.Link.HeartbeatTooLong() || facts.Link.Drifted()) && !stopped {
 		if err := server.StopReceiver(ctx); err != nil {
 			return err
 		}
-		facts.Link.IO = topology.Off
+		stopped = true
 	}
 	if facts.ReplicaSemiSync != mayAck {
 		return setReplicaSemiSync(ctx, server, facts, mayAck)
 	}
-	if facts.Link.IO == topology.Off {
+	if stopped {
 		return server.StartReceiver(ctx)
 	}
 	return nil
@@ -141,6 +155,9 @@ func prove(ctx context.Context, s stepContext, server Server) error {
 	}
 	if facts, err = source.Look(ctx); err != nil {
 		return err
+	}
+	if u := s.fitness(info.Name, facts).Untrusted(info.Name); u != nil {
+		return errors.New(u.Refusal(info.Name, topology.AsSource))
 	}
 	theirs := s.chain.Errant(info, facts, truth)
 	if theirs.Empty() {

@@ -1,6 +1,7 @@
 package promote
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -90,7 +91,7 @@ func setReplicaSemiSync(ctx context.Context, server Server, facts topology.Facts
 		return err
 	}
 	if err := server.SetReplicaSemiSync(ctx, on); err != nil {
-		return err
+		return leaveRunning(ctx, server, facts, err)
 	}
 	return server.StartReceiver(ctx)
 }
@@ -107,6 +108,13 @@ func closed(ctx context.Context, s stepContext) (string, error) {
 	}
 	if err := old.AwaitStatements(ctx); err != nil {
 		return "", err
+	}
+	seen := lookTogether(ctx, s, []string{s.step.Server, s.step.Source})
+	if err := cmp.Or(seen[s.step.Server].err, seen[s.step.Source].err); err != nil {
+		return "", err
+	}
+	if reasons := againstHandover(s.chain.Fitness(seen.facts()), s.step.Server, s.step.Source); len(reasons) > 0 {
+		return "", Refusal{reasons}
 	}
 	if err := old.SetSuperReadOnly(ctx, true); err != nil {
 		return "", err

@@ -37,7 +37,7 @@ func saved(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	if info.Replaced(facts) {
-		errant = errant.Union(s.givenAgain(facts))
+		errant = errant.Union(s.chain.GivenAgain(facts))
 		if errant.Empty() {
 			return "what it held is gone already", nil
 		}
@@ -63,12 +63,6 @@ func saved(ctx context.Context, s stepContext) (string, error) {
 		return "", fmt.Errorf("saving %d errant transactions %s: %w", errant.Count(), errant, err)
 	}
 	return fmt.Sprintf("%d errant transactions are in %s", errant.Count(), where), nil
-}
-
-// givenAgain are the transactions that a server committed, after its data was replaced, under GTIDs that it had used
-// before. Another server may have the first ones, and their GTIDs are the same.
-func (s stepContext) givenAgain(facts topology.Facts) topology.GTIDSet {
-	return facts.Executed.Minus(facts.Purged).OfServer(facts.UUID).Common(s.chain.Retired)
 }
 
 // errantAt is what a closed server holds and the master, asked afterwards, does
@@ -120,6 +114,7 @@ func cloned(ctx context.Context, s stepContext) (string, error) {
 		if errors.Is(err, ErrNotYet) { // it replicates since it restarted, and is behind
 			return "", fmt.Errorf("%s executes what it received since it was copied: %w (%w)", info.Name, ErrUnderway, err)
 		}
+		s.note.Donor = facts.Clone.Source
 		return "copied from " + facts.Clone.Source, restarting(err)
 	case facts.Clone != nil && facts.Clone.State == topology.CloneInProgress:
 		if err := server.Clone(ctx, donor); err != nil { // the adapter closes a server that was emptied

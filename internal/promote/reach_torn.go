@@ -1,6 +1,7 @@
 package promote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,7 @@ func fetchAgain(ctx context.Context, s stepContext, server Server) (string, erro
 	if err != nil {
 		return "", err
 	}
-	s.step.Source = s.chain.SourceOf(s.step.Server)
+	s.step.Source = cmp.Or(s.step.Source, s.chain.Master()) // plans of earlier releases name none
 	_, source, err := s.ends(ctx)
 	if err != nil {
 		return "", err

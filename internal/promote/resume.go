@@ -74,7 +74,7 @@ func resumeSwitchover(c topology.Case, failed string) (Course, string) {
 	switch v := topology.Judge(c); {
 	case v.Action == topology.Failover:
 		return Abort, "the master is dead: " + v.Why
-	case v.Rule == topology.RuleAckersLost:
+	case v.Rule == topology.RuleAckersLost, v.Rule == topology.RuleLoginsBlocked:
 		return Abort, v.Why
 	}
 	return GoOn, ""
@@ -106,6 +106,8 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 		return Abort, fmt.Sprintf("%s is not known to be killed (%s): it is judged as a master without a guard", plan.From, failed)
 	case plan.Steps[open.Next].Goal == Fenced && p.Missed(plan.From):
 		return Abort, fmt.Sprintf("%s does not answer any more and was not fenced: it is judged as a dead master", plan.From)
+	case plan.Loss == nil && p.Barred(plan.Target, topology.AsMaster) != nil:
+		return Abort, "nothing was opened: " + p.NoHeir(plan.Target)
 	case plan.Rule == topology.RuleOperator && !p.Missed(plan.From) && p.Rests("target", plan.Target):
 		return Abort, fmt.Sprintf("%s cannot be made ready (%s), and the old master %s is there: nothing was opened", plan.Target, failed, plan.From)
 	case plan.Rule == topology.RuleOperator && p.Up(plan.Target):
@@ -142,6 +144,8 @@ func resumeRepair(c topology.Case, open Progress, failed string) (Course, string
 		return Abort, failed
 	}
 	switch v := topology.Judge(c); {
+	case open.Plan.Kind == "release" && c.Chain.Mode != topology.Auto: // no failover follows: a product with a dead master can be removed
+		return GoOn, ""
 	case v.Action == topology.Failover:
 		return Abort, "the master is dead: " + v.Why
 	case open.Plan.Kind == Rebuild && c.Digest().MissedFor(open.Plan.Target) >= rebuildPatience:

@@ -13,6 +13,7 @@ import (
 type cloning struct {
 	s, donor  *server
 	donorBoot int
+	donorAt   vec // what the donor had executed a moment ago
 	state     string
 	err       string
 	begun     time.Duration
@@ -88,7 +89,8 @@ func (c *cloning) copy() {
 		w.droppedData(s)
 		c.dropped, s.hollow = true, true
 		c.later(w.between(50*time.Millisecond, 500*time.Millisecond))
-	case w.now < c.until:
+	case w.now < c.until, len(d.waiting) > 0 && d.executed == c.donorAt: // CLONE waits for the donor's open commits
+		c.donorAt = d.executed
 		c.later(500 * time.Millisecond)
 	default:
 		w.note("cloned", s.id, d.id, 0)

@@ -58,7 +58,7 @@ func (s *server) log(t txn, write *write) {
 	pos := len(s.binlog)
 	if !s.sourceSync {
 		s.finish(pos)
-	} else if s.w.opts.Break == BreakTimeout {
+	} else if s.w.opts.Break == BreakTimeout || s.stranger {
 		s.w.serverAfter(s, time.Second, func() { s.finish(pos) })
 	}
 	for _, c := range s.conns {

@@ -21,6 +21,8 @@ var faults = []fault{
 		w.after(w.between(100*time.Millisecond, 2*time.Second), s.thaw)
 		return nil
 	}},
+	{"only the dump slave hears the master", false, heardByDumpAlone},
+	{"connections used up", true, connectionsUsedUp},
 	{"candidate killed", true, func(w *World) func() { return killed(w, w.servers[1], false) }},
 	{"candidate frozen", true, func(w *World) func() { return frozen(w.servers[1]) }},
 	{"candidate's host lost", true, func(w *World) func() { return killed(w, w.servers[1], true) }},

@@ -79,3 +79,13 @@ func TestWorldsByName(t *testing.T) {
 		playAll(t, Options{Policy: "two servers, one goes on alone", Scenario: name}, 60)
 	}
 }
+
+// TestNothingIsLostBehindAGreenStatus plays servers that fail a requirement or are not in the inventory.
+func TestNothingIsLostBehindAGreenStatus(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"a filter set at run time", "a filter set at run time + leader crashes", "an unknown acker",
+		"candidate's disk lost", "only the dump slave hears the master", "connections used up"} {
+		playAll(t, Options{Scenario: name}, 60)
+	}
+	playAll(t, Options{Policy: "two servers", Scenario: "candidate's disk lost"}, 30)
+}

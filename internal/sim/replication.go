@@ -103,7 +103,7 @@ func (l *link) connect(wait time.Duration) {
 		src := l.source
 		there, back := w.isCut(l.replica.node(), src.node()), w.isCut(src.node(), l.replica.node())
 		l.hanging = there || back || src.gone || src.frozen || src.loginsWait()
-		if l.hanging || !src.alive || src.offline {
+		if l.hanging || !src.alive || src.offline || src.full() {
 			l.connect(connectRetry)
 			return
 		}

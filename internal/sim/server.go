@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
@@ -81,6 +82,8 @@ type server struct {
 	bootsOpen                bool          // nothing in its configuration closes it at the start
 	delay                    time.Duration // SOURCE_DELAY, which a new link keeps unless it is named
 	partial                  []string      // filters that keep rows out of its data
+	maxWaiting               int           // so many waiting commits use up max_connections, 0 for no limit
+	stranger                 bool          // a semi-sync replica outside the inventory is attached
 	locked                   bool          // a backup holds FLUSH TABLES WITH READ LOCK
 	staysDown                bool          // it does not start again by itself after a clone
 	logins                   []func()      // that wait for the lock of the privilege tables
@@ -337,7 +340,7 @@ const lockWait = time.Second
 
 // facts is what a look at the server shows.
 func (s *server) facts() *topology.Facts {
-	clients := 0
+	clients := b2i(s.stranger)
 	for _, c := range s.conns {
 		if c.armed {
 			clients++
@@ -349,7 +352,7 @@ func (s *server) facts() *topology.Facts {
 		Partial: s.partial, Uptime: topology.Duration((s.w.wall() - s.startedAt).Truncate(time.Second)),
 		Source: topology.SourceSemiSync{Installed: true, Enabled: s.sourceSync, On: s.sourceSync, Clients: clients, Waiting: len(s.waiting), Acks: s.acks},
 	}
-	f.LoginsHeldBy = s.loginsHeldBy()
+	f.LoginsHeldBy, f.ConnectionsFull, f.Replicas = s.loginsHeldBy(), s.full(), s.replicas()
 	if s.locked {
 		f.WritesHeldBy = "session 9 of backup@shop (Sleep)"
 	}
@@ -379,7 +382,7 @@ func (s *server) facts() *topology.Facts {
 
 func sameIdle(a, b *topology.Facts) bool {
 	return a.ReadOnly == b.ReadOnly && a.Offline == b.Offline && a.ReplicaSemiSync == b.ReplicaSemiSync && a.Source == b.Source && a.AsleepEvents == b.AsleepEvents && a.LoginsHeldBy == b.LoginsHeldBy && a.WritesHeldBy == b.WritesHeldBy && a.Uptime == b.Uptime &&
-		a.Executed.Equal(b.Executed)
+		a.Executed.Equal(b.Executed) && a.ConnectionsFull == b.ConnectionsFull && slices.Equal(a.Replicas, b.Replicas) && slices.Equal(a.Partial, b.Partial)
 }
 
 func b2i(b bool) int {

@@ -11,6 +11,9 @@ var unmended = []fault{
 	{"half an event in a relay log", false, tornRelayLog},
 	{"a filtered server, then another needs a copy", true, filteredDonor},
 	{"a filtered server, then two hosts lost", false, filteredHeir},
+	{"a filter set at run time", false, filterAtRunTime}, // with a lost disk besides, the rows are nowhere
+	{"an unknown acker", false, strangerAcknowledges},
+	{"candidate's disk lost", true, replicaEmptied},
 }
 
 // served within these, a chain's writes were away for no longer than they must.

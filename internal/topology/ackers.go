@@ -41,14 +41,31 @@ func (p Policy) WantsAcker(seat Seat) bool {
 
 // wanted says whether the server should be in the acker set.
 func (p *Assessment) wanted(s Server) bool {
-	return s.Standing == In && s.Name != p.master.Name && p.Chain.Policy.WantsAcker(s.Seat)
+	return s.Standing == In && s.Name != p.master.Name && p.Chain.Policy.WantsAcker(s.Seat) && p.mayAck(s.Name)
+}
+
+// mayAck says that no requirement keeps the server from acknowledging.
+func (p *Assessment) mayAck(name string) bool { return p.Barred(name, AsAcker) == nil }
+
+// fit are those of the set that may acknowledge.
+func (p *Assessment) fit(set []string) []string {
+	return slices.DeleteFunc(slices.Clone(set), func(name string) bool { return !p.mayAck(name) })
+}
+
+// relief is the server that takes over from an acker which fails a requirement, empty when none has to or can.
+func (p *Assessment) relief() string {
+	fit := p.fit(p.Chain.Ackers)
+	if len(fit) == len(p.Chain.Ackers) || len(p.Counted(fit, nil)) >= p.Chain.AcksNeeded() {
+		return ""
+	}
+	return p.nextOf(func(name string) bool { return !p.Chain.IsAcker(name) && !p.rests(RuleAckersAstray, name) })
 }
 
 // acks says whether the acker answers and is up to date: it acknowledges, or will
 // in a moment. The writes stall meanwhile, so little patience is had with it.
 func (p *Assessment) acks(name string) bool {
 	a := p.seen[name]
-	if a == nil || a.server.Standing != In || p.behind(a) {
+	if a == nil || a.server.Standing != In || p.behind(a) || p.Unable(name, AsAcker) != nil && !p.acknowledges(name) {
 		return false
 	}
 	return a.missed() < p.quorum() || (!p.refusedByAll(a) && a.unanswered < ackerPatience)
@@ -129,6 +146,10 @@ func (p *Assessment) rescue() (AckerChange, string) {
 	if live > 0 && live < need {
 		return AckerChange{Acks: live}, p.lost(live, need, stalled, "no server can take over, so it waits for fewer")
 	}
+	if last := p.barredAcker(); last != "" && (live == 0 || stalled) {
+		then := fmt.Sprintf("%s acknowledges because no other server can, in spite of %s", last, p.Barred(last, AsAcker))
+		return AckerChange{Grow: []string{last}, Acks: need}, p.lost(live, need, stalled, then)
+	}
 	if last := p.lastResort(); live == 0 && last != "" {
 		return AckerChange{Grow: []string{last}, Acks: need}, p.lost(live, need, stalled, last+" acknowledges although it is quarantined, because no other server can")
 	}
@@ -148,6 +169,9 @@ func (p *Assessment) tidy() AckerChange {
 		if s.Name == c.spare || (p.wanted(s) && !p.Chain.IsAcker(s.Name) && p.receives(p.seen[s.Name]) && !p.rests(RuleAckersAstray, s.Name)) {
 			r.Grow = append(r.Grow, s.Name)
 		}
+	}
+	if relief := p.relief(); relief != "" && len(r.Grow) == 0 {
+		r.Grow = []string{relief}
 	}
 	if want < need && len(c.silent) == 0 {
 		need = want // the substitutes for silent ackers are not needed any more
@@ -171,6 +195,9 @@ func (p *Assessment) tidy() AckerChange {
 			drop := AckerChange{Grow: r.Grow, Drop: append(slices.Clone(r.Drop), acker)}
 			left := drop.Set(p.Chain.Ackers)
 			enough := p.whole(left, r.Grow) >= keep
+			if !gone && p.mayAck(acker) { // it does not make room for one that fails a requirement
+				enough = p.whole(p.fit(left), r.Grow) >= keep
+			}
 			if acker == p.master.Name { // any other is better, also one that lacks a commit: the plan waits until it has it
 				enough = len(p.Counted(left, r.Grow)) >= need
 			}

@@ -28,8 +28,12 @@ func (p *Assessment) goesAlone() string {
 	return ""
 }
 
-// wroteAlone says why nothing is promoted after the master acknowledged alone, empty when it did not.
-func (p *Assessment) wroteAlone() string {
+// ackedElsewhere says why nothing is promoted after the master acknowledged alone, or with a replica that no failover can
+// stop or ask. It is empty when neither is so.
+func (p *Assessment) ackedElsewhere() string {
+	if hosts := p.unknownAckers(); len(hosts) > 0 {
+		return fmt.Sprintf("%s had acknowledgements from %s, which is not in the inventory, and those writes may be nowhere else", p.master.Name, join(hosts))
+	}
 	if !p.Chain.Alone() {
 		return ""
 	}

@@ -84,7 +84,7 @@ func (p *Assessment) feeders(target *seen) []*seen {
 	var out []*seen
 	for _, s := range p.Chain.Servers {
 		o := p.seen[s.Name]
-		if s.Standing == In && s.Name != p.master.Name && o != target && o.up() && o.facts != nil && len(o.facts.Partial) == 0 && o.facts.Purged.Minus(target.facts.Held()).Empty() {
+		if s.Standing == In && s.Name != p.master.Name && o != target && o.up() && o.facts != nil && p.Untrusted(s.Name) == nil && o.facts.Purged.Minus(target.facts.Held()).Empty() {
 			out = append(out, o)
 		}
 	}

@@ -310,7 +310,7 @@ func (p *Assessment) missingEverywhere() GTIDSet {
 	var held GTIDSet
 	last := p.NeedsOutsider()
 	for _, s := range p.seen {
-		if s.up() && s.facts != nil && (s.server.Standing == In || (last && p.Sound(s.server.Name))) {
+		if s.up() && s.facts != nil && p.Untrusted(s.server.Name) == nil && (s.server.Standing == In || (last && p.Sound(s.server.Name))) {
 			held = held.Union(s.facts.Held())
 		}
 	}
@@ -339,6 +339,9 @@ func (s *seen) contacts(watchers int) string {
 		if part.n > 0 {
 			parts = append(parts, fmt.Sprintf("%s for %d of %d watchers", part.word, part.n, watchers))
 		}
+	}
+	if s.excluded != nil {
+		return "unable to take part"
 	}
 	if len(parts) == 0 {
 		return "not seen"
@@ -386,6 +389,13 @@ func (p *Assessment) Contacts(name string) string {
 		return "not in the chain"
 	}
 	return s.contacts(p.Watchers)
+}
+
+// As is the assessment of the same facts for the chain as a plan will leave it.
+func (p *Assessment) As(chain Chain) *Assessment {
+	c := p.Case
+	c.Chain = chain
+	return c.Digest()
 }
 
 // Errant are the errant transactions of the named replica, as it was last seen.

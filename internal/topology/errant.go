@@ -6,7 +6,7 @@ package topology
 // a new master still has; and, at a server of the chain or one with a fresh copy of its data, the GTIDs that are being
 // taken out of use. Transactions that were read and changed nothing do not count either.
 func (c Chain) Errant(s Server, facts, master Facts) GTIDSet {
-	errant := facts.Executed.WithoutServer(master.UUID).Minus(master.Held())
+	errant := c.notImported(facts.Executed.WithoutServer(master.UUID).Minus(master.Held()), master)
 	copied := s.Replaced(facts)
 	if s.Standing == In || copied {
 		errant = errant.Minus(c.Burning)
@@ -32,4 +32,29 @@ func (u *Unsaved) Error() string { return u.Where }
 // Replaced says that the server's data became a copy of another's since its rebuild was begun.
 func (s Server) Replaced(facts Facts) bool {
 	return s.CloneMark != "" && facts.Clone != nil && facts.Clone.State == CloneCompleted && facts.Clone.Begun != s.CloneMark
+}
+
+// GivenAgain are the transactions that a server committed, after its data was replaced, under GTIDs that it had used
+// before. Another server may have the first ones, and their GTIDs are the same.
+func (c Chain) GivenAgain(f Facts) GTIDSet {
+	return f.Executed.Minus(f.Purged).OfServer(f.UUID).Common(c.Retired)
+}
+
+// notImported leaves out what comes from servers outside that feed the master: like its own, such transactions reach a
+// replica before the master shows them.
+func (c Chain) notImported(set GTIDSet, master Facts) GTIDSet {
+	if set.Empty() {
+		return set
+	}
+	imported := master.Imported
+	if s, _ := c.At(Master); s.UUID == master.UUID && c.FedFromOutside(s, &master) {
+		imported = imported.Union(master.Link.Received)
+	}
+	for _, s := range c.Servers {
+		imported = imported.WithoutServer(s.UUID)
+	}
+	for _, line := range imported.lines {
+		set = set.WithoutServer(line.origin)
+	}
+	return set
 }

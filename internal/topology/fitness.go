@@ -185,6 +185,12 @@ func (f *Fitness) Unable(name string, roles Role) *Unmet {
 	return f.first(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.row.Strict })
 }
 
+// Offers says whether the named server should offer acknowledgements while it follows source. One that is unable is not
+// armed; if it is already, another takes over first.
+func (f *Fitness) Offers(name, source string) bool {
+	return f.chain.MayAckUnder(name, source) && (f.Unable(name, AsAcker) == nil || f.of(name).facts.ReplicaSemiSync)
+}
+
 // Fails says whether the named server fails the named requirement.
 func (f *Fitness) Fails(name, requirement string) bool {
 	return f.first(name, func(u Unmet) bool { return u.Requirement == requirement }) != nil

@@ -162,7 +162,6 @@ func (r Replacement) gone() bool {
 func (r Replacement) source() []Objection {
 	server, known := r.Chain.Server(r.Source)
 	facts, answers := r.Facts[r.Source]
-	master := r.Facts[r.Chain.Master()]
 	switch {
 	case !known || r.Source == r.Target:
 		return []Objection{never("no server can be copied")}
@@ -186,14 +185,8 @@ func (r Replacement) source() []Objection {
 	if r.Source == r.Chain.Master() {
 		return out // its data is the chain's, whatever it keeps out of its binary log
 	}
-	if len(facts.Partial) > 0 {
-		out = append(out, never("%s does not hold everything (%s): copy another server", r.Source, strings.Join(facts.Partial, ", ")))
-	}
-	if facts.Link != nil && facts.Link.Delay > 0 {
-		out = append(out, never("%s applies everything %s late (SOURCE_DELAY): copy another server", r.Source, facts.Link.Delay))
-	}
-	if own := without(facts.Channels, master.Channels); len(own) > 0 {
-		out = append(out, never("%s replicates from other sources too (channel %s): copy another server", r.Source, strings.Join(own, ", ")))
+	if u := r.Chain.Fitness(r.Facts).Barred(r.Source, AsDonor); u != nil {
+		out = append(out, never("%s may not be donor (%s): copy another server", r.Source, u))
 	}
 	return out
 }
@@ -212,8 +205,12 @@ func (r Replacement) target() []Objection {
 			o.Lost = lost
 			out = append(out, o)
 		}
-		if own := without(theirs.Channels, ours.Channels); len(own) > 0 {
-			out = append(out, ask("%s replicates from other sources too (channel %s): what came from there may be nowhere else in this chain", r.Target, strings.Join(own, ", ")))
+		server, _ := r.Chain.Server(r.Target)
+		if r.Chain.Fitness(r.Facts).Fails(r.Target, ReqForeignData) {
+			out = append(out, ask("%s shares no history with this chain: its databases (%s) may be somebody else's", r.Target, join(theirs.Databases)))
+		}
+		if channels := r.Chain.outsideChannels(server, &theirs); channels != "" && !server.Replaced(theirs) {
+			out = append(out, ask("%s replicates from other sources too (%s): what came from there may be nowhere else in this chain", r.Target, channels))
 		}
 	}
 	// The source may be a clone itself, and have them empty.
@@ -267,7 +264,7 @@ func (r Replacement) hasToo(s Server, facts Facts, goes GTIDSet) bool {
 		return true
 	}
 	trusted := s.Standing == In || (s.Standing == Quarantined && !r.Chain.known().Empty())
-	if !trusted || facts.Link == nil || facts.losesData() || len(facts.Partial) > 0 {
+	if !trusted || facts.Link == nil || facts.losesData() || r.Chain.Fitness(r.Facts).Untrusted(s.Name) != nil {
 		return false
 	}
 	lag := r.Lag

@@ -55,7 +55,7 @@ func (p *Assessment) lastResort() string {
 	}
 	best, attached := "", false
 	for _, s := range p.Chain.Servers {
-		if s.Standing != Quarantined || s.Name == p.master.Name {
+		if s.Standing != Quarantined || s.Name == p.master.Name || p.uselessAcker(s.Name) {
 			continue
 		}
 		receives := p.receives(p.seen[s.Name])
@@ -64,6 +64,27 @@ func (p *Assessment) lastResort() string {
 		}
 	}
 	return best
+}
+
+// uselessAcker says that the server is no help even as a last resort. An emptied one is, unless it is about to be cloned.
+func (p *Assessment) uselessAcker(name string) bool {
+	return p.first(name, func(u Unmet) bool {
+		if u.Requirement == ReqHasData {
+			return p.rebuildFrom(name) != ""
+		}
+		return u.Bars.Has(AsAcker) && u.row.Strict
+	}) != nil
+}
+
+// barredAcker is a server in rotation that fails a requirement and can acknowledge all the same. Writes that go on
+// unprotected are better than none.
+func (p *Assessment) barredAcker() string {
+	for _, s := range p.Chain.Servers {
+		if p.ready(s) && !p.mayAck(s.Name) && !p.uselessAcker(s.Name) && !p.Chain.IsAcker(s.Name) && !p.rests(RuleAckersLost, s.Name) {
+			return s.Name
+		}
+	}
+	return ""
 }
 
 // attachable says that a server in quarantine can be made to receive from the master,
@@ -81,7 +102,7 @@ func (p *Assessment) attachable(s *seen) bool {
 // HoldsUp says why the server's data must not be replaced now: commits would wait for
 // the copy, and a copy of the master for the commits. Empty when it may.
 func (p *Assessment) HoldsUp(name string) string {
-	if !p.last(name) {
+	if !p.last(name) || p.cloned(name) {
 		return ""
 	}
 	return fmt.Sprintf("%s acknowledges for %s, and no other server can", name, p.master.Name)

@@ -64,7 +64,7 @@ func (c *Chain) sourceIndex(link *Link) int {
 // FedFromOutside says that the server's unnamed channel is a person's: it leads out of the chain, at the master or at a
 // server that left rotation. failoverd leaves such a link alone.
 func (c *Chain) FedFromOutside(s Server, f *Facts) bool {
-	return f.Link != nil && (s.Seat == Master && c.Attached != s.Name || s.Standing != In) && c.sourceIndex(f.Link) < 0
+	return f.Link != nil && f.Link.SourceAddr != "" && (s.Seat == Master && c.Attached != s.Name || s.Standing != In) && c.sourceIndex(f.Link) < 0
 }
 
 // outsideChannels names the server's channels that failoverd does not manage, empty for none.

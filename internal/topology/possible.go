@@ -12,10 +12,15 @@ func (p *Assessment) NoFailover() string {
 	}
 	heir, why := p.heir()
 	if heir == nil && p.lastHeir() == nil {
-		if absent := cmp.Or(p.wroteAlone(), p.awaited()); absent != "" {
+		if absent := cmp.Or(p.ackedElsewhere(), p.awaited()); absent != "" {
 			return absent
 		}
 		return why
+	}
+	for _, s := range p.Chain.Servers {
+		if seen := p.seen[s.Name]; seen.denied.Control != "" && (seen == heir || p.Chain.IsAcker(s.Name)) {
+			return "the control account does not work at " + s.Name + ": " + seen.denied.Control
+		}
 	}
 	if why := p.dropsTooMuch(); why != "" {
 		return why

@@ -47,7 +47,8 @@ func (p *Assessment) clientsAccountedFor() string {
 	}
 	for _, s := range p.Chain.Servers {
 		if p.acksUnasked(s.Name) {
-			return fmt.Sprintf("%s acknowledges for %s and is not one of the ackers {%s}", s.Name, p.master.Name, join(p.Chain.Ackers))
+			return fmt.Sprintf("%s acknowledges for %s and is not one of the ackers {%s}: switch rpl_semi_sync_replica_enabled off "+
+				"there, and restart its IO thread", s.Name, p.master.Name, join(p.Chain.Ackers))
 		}
 	}
 	return ""

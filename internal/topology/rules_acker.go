@@ -3,7 +3,6 @@ package topology
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -32,6 +31,9 @@ func (p *Assessment) nextOf(may func(name string) bool) string {
 		if !p.Older(s.Name, p.master.Name) { // else it receives, and may not be able to execute
 			rank += 6
 		}
+		if p.weak(s.Name, AsAcker) == nil {
+			rank += 12
+		}
 		if rank > bestRank {
 			best, bestRank = s.Name, rank
 		}
@@ -40,14 +42,17 @@ func (p *Assessment) nextOf(may func(name string) bool) string {
 }
 
 // able says that the server could acknowledge for the master once it follows it.
-func (p *Assessment) able(s Server) bool {
+func (p *Assessment) able(s Server) bool { return p.ready(s) && p.mayAck(s.Name) }
+
+// ready says that the server is a replica in rotation that answers and is up to date.
+func (p *Assessment) ready(s Server) bool {
 	seen := p.seen[s.Name]
 	return s.Name != p.master.Name && s.Standing == In && seen.up() && seen.facts != nil && !p.behind(seen)
 }
 
 func ackersLost(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
-	if p.Chain.Policy.Durability != SemiSync || mf == nil || mf.LoginsHeldBy != "" { // the next acker cannot log in
+	if p.Chain.Policy.Durability != SemiSync || mf == nil || mf.loginsBlocked() != "" { // the next acker cannot log in
 		return found{}, false
 	}
 	r, why := p.rescue()
@@ -97,7 +102,7 @@ func masterUnprotected(p *Assessment) (found, bool) {
 	if mf != nil && p.Chain.Policy.Durability == Async && mf.Source.Enabled {
 		return found{server: p.master.Name, why: fmt.Sprintf("%s waits for acknowledgements that the policy does not ask for and no server gives", p.master.Name)}, true
 	}
-	if p.Chain.Policy.Durability != SemiSync || mf == nil {
+	if p.Chain.Policy.Durability != SemiSync || mf == nil || p.closedForClone() {
 		return found{}, false
 	}
 	if alone := p.Chain.Alone(); alone && mf.Source.Enabled {
@@ -110,7 +115,8 @@ func masterUnprotected(p *Assessment) (found, bool) {
 	}
 	for _, acker := range p.Chain.Ackers {
 		a := p.seen[acker]
-		if a == nil || !a.up() || a.facts == nil || a.server.Standing != In || p.rests(RuleMasterUnprotected, acker) {
+		if a == nil || !a.up() || a.facts == nil || a.server.Standing != In || p.rests(RuleMasterUnprotected, acker) ||
+			p.Unable(acker, AsAcker) != nil {
 			continue
 		}
 		if !a.facts.ReplicaSemiSync && p.Chain.SourceOf(acker) == p.master.Name {
@@ -133,6 +139,9 @@ func ackersAstray(p *Assessment) (found, bool) {
 	}
 	silent := p.cover().silent
 	switch {
+	case len(r.Grow) > 0 && r.Grow[0] == p.relief():
+		unfit := without(p.Chain.Ackers, p.fit(p.Chain.Ackers))[0]
+		return say(r.Grow[0], "%s may not be acker (%s): %s takes over acknowledging", unfit, p.Barred(unfit, AsAcker), r.Grow[0])
 	case len(r.Grow) > 0 && !p.wanted(p.seen[r.Grow[0]].server):
 		return say(r.Grow[0], "{%s} may still acknowledge and cannot be asked: %s acknowledges too, so that a failover does not depend on silent servers", join(silent), join(r.Grow))
 	case len(r.Grow) > 0:
@@ -164,9 +173,14 @@ func durabilityWeak(p *Assessment) (found, bool) {
 		if s.Standing != In || !seen.up() || seen.facts == nil {
 			continue
 		}
-		mayAck := s.Name != p.master.Name && (p.Chain.IsAcker(s.Name) || p.wanted(s) || s.Name == next)
-		if weak := seen.facts.Weakness(mayAck, s.Name == p.master.Name); len(weak) > 0 {
-			return found{server: s.Name, why: fmt.Sprintf("%s (%s): %s. \"failoverd doctor %s --fix\" repairs what can be repaired", s.Name, s.Seat, weak[0], p.Chain.Product)}, true
+		var role Role
+		if s.Name == p.master.Name {
+			role = AsMaster
+		} else if p.Chain.IsAcker(s.Name) || p.wanted(s) || s.Name == next {
+			role = AsAcker
+		}
+		if u := p.weak(s.Name, role); u != nil {
+			return found{server: s.Name, why: fmt.Sprintf("%s (%s) fails %s; %s. To change that: %s", s.Name, s.Seat, u, u.row.Why, u.Mend)}, true
 		}
 	}
 	return found{}, false
@@ -186,16 +200,19 @@ func commitsStalled(p *Assessment) (found, bool) {
 			how := p.seen[s.Name].contacts(p.Watchers)
 			if s.Standing != In {
 				how = string(s.Standing)
+			} else if u := p.Unable(s.Name, AsAcker); u != nil {
+				how = "no acker (" + u.String() + ")"
 			}
 			others = append(others, fmt.Sprintf("%s is %s", s.Name, how))
 		}
-		return found{server: p.master.Name, why: fmt.Sprintf("no server can acknowledge, every write at %s waits for one: %s", p.master.Name, strings.Join(others, ", "))}, true
+		return found{server: p.master.Name, why: fmt.Sprintf("no server can acknowledge, every write at %s waits for one: %s. %s",
+			p.master.Name, join(others), p.wayOut())}, true
 	}
 	if p.Stalled() < stallPatience {
 		return found{}, false
 	}
-	return found{server: p.master.Name, why: fmt.Sprintf("commits at %s wait for %s: {%s} answer and acknowledge nothing, and no other server can take over",
-		p.master.Name, p.Stalled().Std().Round(100*time.Millisecond), join(p.Chain.Ackers))}, true
+	return found{server: p.master.Name, why: fmt.Sprintf("commits at %s wait for %s: {%s} answer and acknowledge nothing, and no other server can take over. %s",
+		p.master.Name, p.Stalled().Std().Round(100*time.Millisecond), join(p.Chain.Ackers), p.wayOut())}, true
 }
 
 // ackerBehind is about commits: an acker that is late while enough others acknowledge holds up none.

@@ -3,6 +3,7 @@ package topology
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -58,11 +59,30 @@ func (p *Assessment) dead() (certain bool, why string, ok bool) {
 		}
 	}
 	if p.masterMissed() && m.unanswered >= p.Chain.Policy.DeadAfter {
-		if agree, how := p.replicasAgree(p.Chain.Policy.LinkDeadAfter); agree {
+		if agree, how := p.cutOff(); agree {
 			return false, fmt.Sprintf("%s is %s for %s; %s", p.master.Name, m.contacts(p.Watchers), m.unanswered.Std().Round(10*time.Millisecond), how), true
 		}
 	}
 	return false, "", false
+}
+
+// cutOff is the second witness of a silent master: its replicas lost it, or so many of its ackers that it can commit
+// nothing, whoever else still hears it.
+func (p *Assessment) cutOff() (bool, string) {
+	patience := p.Chain.Policy.LinkDeadAfter
+	agree, how := p.replicasAgree(patience)
+	if agree || p.Chain.AcksAtMaster() == 0 {
+		return agree, how
+	}
+	lost := slices.DeleteFunc(slices.Clone(p.Chain.Ackers), func(name string) bool {
+		a := p.seen[name]
+		_, known := p.stillHears(a, patience)
+		return !known || !p.follows(a, p.master) || a.facts.Link.IO == Off || a.facts.Link.Silence < patience || a.tellsLate(patience)
+	})
+	if len(lost) < max(p.Chain.RevokeNeeded(), 1) {
+		return false, how
+	}
+	return true, fmt.Sprintf("its ackers {%s} lost it too, so it commits nothing", join(lost))
 }
 
 // deadNoReplicas is death when no direct replica is left to ask.
@@ -278,12 +298,12 @@ func masterBehindAcker(p *Assessment) (found, bool) {
 
 func masterClosed(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
-	return found{server: p.master.Name, why: p.master.Name + " is the master and read-only"}, mf != nil && !mf.Open()
+	return found{server: p.master.Name, why: p.master.Name + " is the master and read-only"}, mf != nil && !mf.Open() && !p.closedForClone()
 }
 
 func masterAttached(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
-	if mf == nil || mf.Link == nil {
+	if mf == nil || mf.Link == nil || p.Chain.FedFromOutside(p.master, mf) {
 		return found{}, false
 	}
 	return found{server: p.master.Name, why: fmt.Sprintf("%s is the master and still replicates from %s", p.master.Name, mf.Link.SourceAddr)}, true

@@ -10,7 +10,7 @@ import (
 // new looks.
 func (p *Assessment) Replacement(target, source string) Replacement {
 	r := Replacement{Chain: p.Chain, Target: target, Source: source, Facts: p.allFacts(), Lag: AckerBehind}
-	r.Saved = r.errant(target).Minus(r.Facts[target].Purged) // that is what can be
+	r.Saved = r.errant(target).Minus(r.Facts[target].Purged).Union(p.Chain.Retired) // what can be saved, and what was
 	return r
 }
 
@@ -62,21 +62,35 @@ func (p *Assessment) Donor(name string) (donor, why string) {
 }
 
 func serverRebuild(p *Assessment) (found, bool) {
-	if p.Chain.Policy.Rebuild != RebuildAuto || p.masterFacts() == nil {
-		return found{}, false
-	}
 	for _, s := range p.Chain.Servers {
-		seen := p.seen[s.Name]
-		if s.Standing != Quarantined || !seen.up() || seen.facts == nil || seen.facts.Open() || p.rests(RuleServerRebuild, s.Name) || s.Name == p.Refilling {
-			continue
+		if donor := p.rebuildFrom(s.Name); donor != "" && !p.rests(RuleServerRebuild, s.Name) {
+			return found{server: s.Name, why: fmt.Sprintf("%s is quarantined and is rebuilt from %s", s.Name, donor)}, true
 		}
-		donor, why := p.Donor(s.Name)
-		if why != "" || len(p.Replacement(s.Name, donor).Objections()) > 0 || p.HoldsUp(s.Name) != "" {
-			continue
-		}
-		return found{server: s.Name, why: fmt.Sprintf("%s is quarantined and is rebuilt from %s", s.Name, donor)}, true
 	}
 	return found{}, false
+}
+
+// rebuildFrom is the donor of the rebuild that needs no person's word, empty when there is none. A rebuild that a person
+// asked for, and that gave way to a rescue, is finished once its clone is there.
+func (p *Assessment) rebuildFrom(name string) string {
+	s := p.seen[name]
+	if s.server.Standing != Quarantined || p.masterFacts() == nil || !s.up() || s.facts == nil || s.facts.Open() || name == p.Refilling {
+		return ""
+	}
+	if p.Chain.Policy.Rebuild != RebuildAuto && !p.cloned(name) {
+		return ""
+	}
+	donor, why := p.Donor(name)
+	if why != "" || len(p.Replacement(name, donor).Objections()) > 0 || p.HoldsUp(name) != "" {
+		return ""
+	}
+	return donor
+}
+
+// cloned says that the server's rebuild has replaced its data, and that it only has to rejoin.
+func (p *Assessment) cloned(name string) bool {
+	s := p.seen[name]
+	return s.facts != nil && s.server.Replaced(*s.facts) && p.errantAt(s).Empty() && p.Chain.GivenAgain(*s.facts).Empty()
 }
 
 func serverQuarantined(p *Assessment) (found, bool) {

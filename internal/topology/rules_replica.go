@@ -41,10 +41,13 @@ func serverLeftBehind(p *Assessment) (found, bool) {
 		if s.Name == p.master.Name || (s.Standing != In && s.Standing != Out) || !seen.up() || seen.facts == nil || p.rests(RuleServerLeftBehind, s.Name) {
 			continue
 		}
+		if s.Standing == In && p.Fails(s.Name, ReqHasData) && p.measure() != nil {
+			return found{server: s.Name, why: s.Name + " was started on an empty data directory, so it has to be cloned"}, true
+		}
 		if seen.facts.Link != nil && seen.facts.Link.IO == On {
 			continue
 		}
-		if s.Standing == Out && p.Chain.HasNothing(s.Name, *seen.facts) && p.measure() != nil {
+		if s.Standing == Out && (p.Chain.HasNothing(s.Name, *seen.facts) || p.Fails(s.Name, ReqHasData)) && p.measure() != nil {
 			return found{server: s.Name, why: s.Name + " came back without any data of this chain. The binary logs may lack the earliest of it, so a copy is needed"}, true
 		}
 		source, _ := p.Facts(p.SourceFor(s.Name).Name)
@@ -83,11 +86,11 @@ func replicaAstray(p *Assessment) (found, bool) {
 		if s.Standing != In || s.Name == p.master.Name || !seen.up() || seen.facts == nil || p.rests(RuleReplicaAstray, s.Name) {
 			continue
 		}
-		if _, ok := p.stoppedByHand(seen); ok {
+		if _, ok := p.stoppedByHand(seen); ok || p.Fails(s.Name, ReqHasData) {
 			continue
 		}
 		source := p.SourceFor(s.Name)
-		if why := astray(seen.facts, source, p.Chain.MayAckUnder(s.Name, source.Name)); why != "" {
+		if why := astray(seen.facts, source, p.Offers(s.Name, source.Name)); why != "" {
 			return found{server: s.Name, why: s.Name + " " + why}, true
 		}
 	}
@@ -98,9 +101,9 @@ func replicaAstray(p *Assessment) (found, bool) {
 // master, while its proper source is away or has purged what it still needs, as a
 // server does that was just rebuilt. Nor does MySQL let a replica follow a source
 // that lacks GTIDs of its own which the replica holds (error 13114), as a rebuilt one
-// does until it has executed those that the master took out of use. What a filter keeps
-// out of a server is missing behind it too, what it applies late comes late, and what runs a
-// newer MySQL may send what an older one does not know.
+// does until it has executed those that the master took out of use. Nobody follows a server
+// that the requirements bar as a source, or one whose newer MySQL may send what an older one does not know.
+// Every plan takes its sources from here.
 func (p *Assessment) SourceFor(name string) Server {
 	source, _ := p.Chain.Server(p.Chain.SourceOf(name))
 	s, replica := p.seen[source.Name], p.seen[name]
@@ -108,7 +111,7 @@ func (p *Assessment) SourceFor(name string) Server {
 	case s == nil:
 	case replica != nil && replica.facts != nil && replica.stuck() > 0 && p.follows(replica, p.master):
 		return p.master // its relay log would be lost if it moved
-	case source.Name != p.master.Name && p.rests(Lasting, source.Name):
+	case source.Name != p.master.Name && (p.rests(Lasting, source.Name) || p.Barred(source.Name, AsSource) != nil):
 		return p.master
 	case s.missed() >= p.quorum() && s.unanswered >= p.Chain.Policy.DeadAfter:
 		return p.master
@@ -119,18 +122,12 @@ func (p *Assessment) SourceFor(name string) Server {
 		return p.master
 	case source.Name != p.master.Name && !replica.facts.Held().OfServer(s.facts.UUID).Minus(s.facts.Executed).Empty():
 		return p.master
-	case source.Name != p.master.Name && (s.facts.incomplete() || slices.Contains(p.Chain.Stale, source.Name)):
+	case source.Name != p.master.Name && slices.Contains(p.Chain.Stale, source.Name):
 		return p.master
 	case p.Older(name, source.Name) && !p.Older(name, p.master.Name): // the candidate was upgraded first
 		return p.master
 	}
 	return source
-}
-
-// incomplete says that a server lacks a part of what its source committed, for good or
-// on purpose for a while.
-func (f Facts) incomplete() bool {
-	return len(f.Partial) > 0 || (f.Link != nil && f.Link.Delay > 0)
 }
 
 func astray(f *Facts, source Server, mayAck bool) string {
@@ -147,6 +144,8 @@ func astray(f *Facts, source Server, mayAck bool) string {
 		return "follows without auto-position"
 	case f.Link.HeartbeatTooLong():
 		return fmt.Sprintf("hears from an idle %s only every %s: it could not tell in time that it is gone", source.Name, f.Link.Heartbeat)
+	case f.Link.Drifted():
+		return "has a link that differs from the configuration: " + f.Link.Drift
 	case f.Offline:
 		return "is in offline mode"
 	case f.ReplicaSemiSync != mayAck && mayAck:
@@ -168,7 +167,7 @@ func eventsAsleep(p *Assessment) (found, bool) {
 func replicaBroken(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if seen.up() && seen.facts != nil && seen.facts.Link != nil && seen.facts.Link.SQLError != "" {
+		if s.Standing != Maintenance && seen.up() && seen.facts != nil && seen.broken() {
 			return found{server: s.Name, why: fmt.Sprintf("%s: %s", s.Name, seen.facts.Link.SQLError)}, true
 		}
 	}
@@ -181,7 +180,7 @@ func serverMissing(p *Assessment) (found, bool) {
 		if s.Standing == Maintenance {
 			continue
 		}
-		if seen.up() {
+		if seen.up() || seen.excluded != nil {
 			continue
 		}
 		why := fmt.Sprintf("%s (%s) is %s: %s", s.Name, s.Seat, seen.contacts(p.Watchers), seen.lastErr)

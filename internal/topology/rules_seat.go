@@ -10,15 +10,11 @@ import (
 // seat. Longer than a restart takes.
 const candidatePatience = Duration(time.Minute)
 
-// raisable is the slave that could take the candidate's seat now.
+// raisable is the best slave that could take the candidate's seat now.
 func (p *Assessment) raisable(rule RuleName) (Server, bool) {
-	for _, s := range p.Chain.Servers {
-		seen := p.seen[s.Name]
-		if s.Seat == Slave && s.Standing == In && seen.up() && seen.facts != nil && !seen.broken() && len(seen.facts.Partial) == 0 && !p.behind(seen) && !p.rests(rule, s.Name) {
-			return s, true
-		}
-	}
-	return Server{}, false
+	return p.Chain.bestSlave(p.master, func(s Server) bool {
+		return p.ready(s) && !p.seen[s.Name].broken() && p.Barred(s.Name, commits) == nil && !p.rests(rule, s.Name)
+	})
 }
 
 func candidateLost(p *Assessment) (found, bool) {
@@ -36,8 +32,8 @@ func candidateLost(p *Assessment) (found, bool) {
 		why = fmt.Sprintf("candidate %s answers and could not be examined for %s: look whether its disk is full or stuck", candidate.Name, s.examined.Std().Round(time.Second))
 	case s.up() && s.facts != nil && s.broken() && p.rests(Lasting, candidate.Name):
 		why = fmt.Sprintf("candidate %s cannot apply what it receives: %s", candidate.Name, s.facts.Link.SQLError)
-	case s.up() && s.facts != nil && len(s.facts.Partial) > 0:
-		why = fmt.Sprintf("candidate %s does not hold everything (%s)", candidate.Name, s.facts.Partial[0])
+	case p.Barred(candidate.Name, AsMaster) != nil:
+		why = fmt.Sprintf("candidate %s may not be master (%s)", candidate.Name, p.Barred(candidate.Name, AsMaster))
 	default:
 		return found{}, false
 	}
@@ -50,15 +46,12 @@ func candidateSameZone(p *Assessment) (found, bool) {
 	if !ok || p.masterFacts() == nil || candidate.Zone == "" || candidate.Zone != p.master.Zone || !p.receives(p.seen[candidate.Name]) {
 		return found{}, false
 	}
-	for _, s := range p.Chain.Servers {
-		seen := p.seen[s.Name]
-		if s.Seat != Slave || s.Standing != In || s.Zone == "" || s.Zone == p.master.Zone || !seen.up() || seen.facts == nil || seen.broken() || p.behind(seen) ||
-			p.rests(RuleCandidateSameZone, s.Name) {
-			continue
-		}
-		return found{server: s.Name, why: fmt.Sprintf("master %s and candidate %s are both in zone %s, slave %s is in zone %s", p.master.Name, candidate.Name, p.master.Zone, s.Name, s.Zone)}, true
+	s, ok := p.raisable(RuleCandidateSameZone)
+	if !ok || s.Zone == "" || s.Zone == p.master.Zone || s.preference() < candidate.preference() {
+		return found{}, false
 	}
-	return found{}, false
+	return found{server: s.Name, why: fmt.Sprintf("master %s and candidate %s are both in zone %s, slave %s is in zone %s",
+		p.master.Name, candidate.Name, p.master.Zone, s.Name, s.Zone)}, true
 }
 
 func gtidsReusable(p *Assessment) (found, bool) {

@@ -66,7 +66,7 @@ func replicaBehind(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// Stale are the servers in rotation whose data is too old for readers. It is said only
+// Stale are the servers in rotation whose data is too old for readers, or that may not be readers. It is said only
 // while the master answers: what it is compared with. A server that was stale stays so until it is
 // well again by a margin, or the published file would change with every hiccup.
 func (p *Assessment) Stale() (names []string, known bool) {
@@ -83,6 +83,8 @@ func (p *Assessment) Stale() (names []string, known bool) {
 			limit = backAgain
 		}
 		switch {
+		case p.Barred(s.Name, AsReader) != nil:
+			names = append(names, s.Name)
 		case !seen.up() || seen.facts == nil:
 			if was { // nothing new is known
 				names = append(names, s.Name)
@@ -96,8 +98,17 @@ func (p *Assessment) Stale() (names []string, known bool) {
 
 func accountRefused(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
-		if seen := p.seen[s.Name]; seen.up() && seen.facts != nil && seen.facts.Refuses != "" {
-			return found{server: s.Name, why: fmt.Sprintf("%s lets the watchers' account log in no more: %s. \"failoverd doctor %s\" names the statement that helps", s.Name, strings.TrimSuffix(seen.facts.Refuses, "."), p.Chain.Product)}, true
+		seen := p.seen[s.Name]
+		if !seen.up() || seen.facts == nil {
+			continue
+		}
+		for _, account := range []struct{ name, refusal string }{
+			{"watchers'", seen.facts.Refuses}, {"control", seen.denied.Control}, {"replication", seen.denied.Replication},
+		} {
+			if account.refusal != "" {
+				return found{server: s.Name, why: fmt.Sprintf("%s refuses the %s account: %s. \"failoverd doctor %s\" names the statement that helps",
+					s.Name, account.name, strings.TrimSuffix(account.refusal, "."), p.Chain.Product)}, true
+			}
 		}
 	}
 	return found{}, false

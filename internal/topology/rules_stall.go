@@ -106,11 +106,17 @@ func masterStuck(p *Assessment) (found, bool) {
 // master's open commits, and those would wait for the clone.
 func (p *Assessment) onlyAckerCloning() string {
 	name, donor := p.OtherClone(p.master.Name)
-	if name == "" || donor != p.master.Addr() || p.Chain.AcksAtMaster() == 0 || p.goesAlone() != "" || p.lastResort() != "" ||
+	if name == "" || donor != p.master.Addr() || p.Chain.AcksAtMaster() == 0 || p.goesAlone() != "" || p.lastResort() != "" || p.barredAcker() != "" ||
 		slices.ContainsFunc(p.Chain.Servers, func(s Server) bool { return p.able(s) || p.acknowledges(s.Name) }) {
 		return ""
 	}
 	return name
+}
+
+// closedForClone says that the master is read-only and stays so for now.
+func (p *Assessment) closedForClone() bool {
+	mf := p.masterFacts()
+	return mf != nil && !mf.Open() && p.onlyAckerCloning() != ""
 }
 
 func cloneBlocked(p *Assessment) (found, bool) {

@@ -250,6 +250,9 @@ func (l Link) HeartbeatTooLong() bool {
 	return (l.Heartbeat > longestHeartbeat || l.Heartbeat == 0) && l.SQL == On // 0: it has none
 }
 
+// Drifted says that the link is to be set as it is configured. That too needs a running applier.
+func (l Link) Drifted() bool { return l.Drift != "" && l.SQL == On }
+
 // View is what one watcher sees of one chain at one moment.
 type View struct {
 	Watcher   string              `json:"watcher"`

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ func (c Chain) RevokeNeeded() int {
 	return max(len(c.Ackers)-c.AcksNeeded()+1, 1)
 }
 
-// heirs are the servers that may be promoted, best first: the candidate, then the slaves.
+// heirs are the servers that may be promoted, best first: those that the inventory prefers, the candidate, the slaves.
 func (c Chain) heirs() []Server {
 	var out []Server
 	for _, seat := range []Seat{Candidate, Slave} {
@@ -26,7 +27,15 @@ func (c Chain) heirs() []Server {
 			}
 		}
 	}
+	slices.SortStableFunc(out, func(a, b Server) int { return b.preference() - a.preference() })
 	return out
+}
+
+func (s Server) preference() int {
+	if s.Promote == PromotePrefer {
+		return 1
+	}
+	return 0
 }
 
 // target is the server to promote, or the sentence that says why there is none.
@@ -40,61 +49,80 @@ func (p *Assessment) target() (*seen, string) {
 	return s, why
 }
 
-// heir is the server to promote: the first heir in rotation that answers and can get every acknowledged write. The
-// sentence says why there is none.
+// heir is the server to promote: of the heirs in rotation that answer, meet the requirements and can get every
+// acknowledged write, the first with the least against it. The sentence says why there is none.
 func (p *Assessment) heir() (*seen, string) {
 	if why := p.tooFewToRevoke(); why != "" {
 		return nil, why
 	}
 	var reasons []string
-	var second, late, newer, last []*seen // heirs with something against them, and with more
+	var best *seen
 	for _, heir := range p.Chain.heirs() {
 		s := p.seen[heir.Name]
-		why := ""
 		if heir.Standing == In && s.up() && s.facts == nil {
 			return nil, fmt.Sprintf("%s %s has not been looked at yet", heir.Seat, heir.Name) // it is only a moment
 		}
-		switch {
-		case heir.Standing != In:
-			why = fmt.Sprintf("%s %s is %s", heir.Seat, heir.Name, heir.Standing)
-		case !s.up():
-			why = fmt.Sprintf("%s %s does not answer either (%s)", heir.Seat, heir.Name, s.lastErr)
-		case len(s.facts.Partial) > 0:
-			why = fmt.Sprintf("%s %s does not hold everything (%s)", heir.Seat, heir.Name, strings.Join(s.facts.Partial, ", "))
-		default:
-			why = p.incomplete(s)
-		}
-		switch {
-		case why == "" && s.doubted():
-			last = append(last, s)
-			continue
-		case why == "" && p.strands(heir.Name):
-			newer = append(newer, s)
-			continue
-		case why == "" && (s.stuck() > 0 || s.delayed()) && p.rests("target", heir.Name):
-			last = append(last, s)
-			continue
-		case why == "" && (s.stuck() > 0 || s.delayed()):
-			late = append(late, s) // its applier may go on when it is started again
-			continue
-		case why == "" && p.rests("target", heir.Name):
-			second = append(second, s) // it could not be made ready a moment ago
-			continue
-		case why == "" && p.Reusable(heir.Name):
-			second = slices.Insert(second, 0, s) // it has to take GTIDs out of use first, which takes a moment longer
-			continue
-		case why == "":
+		switch why := p.NoHeir(heir.Name); {
+		case why != "":
+			reasons = append(reasons, why)
+		case p.drawback(s) == 0:
 			return s, ""
+		case best == nil || p.drawback(s) < p.drawback(best):
+			best = s
 		}
-		reasons = append(reasons, why)
 	}
-	if second = slices.Concat(second, late, newer, last); len(second) > 0 {
-		return second[0], ""
+	if best != nil {
+		return best, ""
 	}
-	if len(reasons) == 0 {
-		return nil, "the chain has neither candidate nor slave"
+	return nil, cmp.Or(join(reasons), "the chain has neither candidate nor slave")
+}
+
+// NoHeir says why the named candidate or slave cannot be promoted without loss, empty when it can.
+func (p *Assessment) NoHeir(name string) string {
+	s := p.seen[name]
+	switch u := p.Barred(name, AsMaster); {
+	case s.server.Standing != In:
+		return fmt.Sprintf("%s %s is %s", s.server.Seat, name, s.server.Standing)
+	case u != nil:
+		return fmt.Sprintf("%s %s may not be master (%s)", s.server.Seat, name, u)
+	case !s.up() || s.facts == nil:
+		return fmt.Sprintf("%s %s does not answer either (%s)", s.server.Seat, name, s.lastErr)
 	}
-	return nil, strings.Join(reasons, ", ")
+	return p.incomplete(s)
+}
+
+// drawback ranks what is against an heir that could be promoted, 0 for nothing.
+func (p *Assessment) drawback(s *seen) int {
+	name := s.server.Name
+	late, failed := s.stuck() > 0 || s.delayed(), p.rests("target", name)
+	worstFirst := []bool{
+		s.doubted() || late && failed,
+		p.strands(name),
+		late,   // its applier may go on when it is started again
+		failed, // it could not be made ready a moment ago
+		!p.WrittenAtReplicas().Common(s.facts.Held()).Empty(),
+		p.weak(name, AsMaster) != nil,
+		p.Reusable(name), // it has to take GTIDs out of use first, which takes a moment longer
+	}
+	if i := slices.Index(worstFirst, true); i >= 0 {
+		return len(worstFirst) - i
+	}
+	return 0
+}
+
+// WrittenAtReplicas are transactions that replicas in rotation gave themselves and that the master did not have when it
+// was last seen. The master acknowledged none of them.
+func (p *Assessment) WrittenAtReplicas() (set GTIDSet) {
+	master := p.seen[p.master.Name].facts
+	if master == nil || master.Link != nil || !master.Executed.Contains(p.Chain.known()) || master.UUID != p.master.UUID {
+		return set
+	}
+	for _, s := range p.Chain.Servers {
+		if f := p.seen[s.Name].facts; f != nil && s.Standing == In && s.Name != p.master.Name {
+			set = set.Union(f.Executed.OfServer(f.UUID).Minus(master.Executed))
+		}
+	}
+	return set.Minus(p.Chain.Burning).Minus(p.Chain.Burned)
 }
 
 // doubted says that the server has GTIDs that were taken out of use while it was away, and has not shown
@@ -109,7 +137,7 @@ func (p *Assessment) Doubted(name string) bool {
 
 // tooFewToRevoke is awaited with what a person can do.
 func (p *Assessment) tooFewToRevoke() string {
-	if why := p.wroteAlone(); why != "" {
+	if why := p.ackedElsewhere(); why != "" {
 		return fmt.Sprintf("%s. Bring it back, or go on without them: \"failoverd failover %s --accept-data-loss --reason TEXT\"", why, p.Chain.Product)
 	}
 	why := p.awaited()
@@ -144,6 +172,8 @@ func (p *Assessment) absent(acker string) string {
 		return string(s.server.Standing)
 	case !s.up():
 		return s.contacts(p.Watchers)
+	case p.Fails(acker, ReqHasData):
+		return "emptied"
 	}
 	return ""
 }
@@ -160,6 +190,8 @@ func (p *Assessment) incomplete(s *seen) string {
 		missing := a.facts.Held().Minus(s.facts.Held()).Minus(gone)
 		switch {
 		case missing.Empty():
+		case p.Untrusted(acker) != nil && !missing.Minus(p.executed(s)).Empty():
+			return fmt.Sprintf("%s lacks %d transactions that acker %s cannot pass on (%s)", s.server.Name, missing.Count(), acker, p.Untrusted(acker))
 		case a.broken() && !missing.Minus(p.executed(s)).Empty():
 			return fmt.Sprintf("%s lacks %d transactions that acker %s received and cannot apply: %s", s.server.Name, missing.Count(), acker, a.facts.Link.SQLError)
 		case !a.facts.Purged.Minus(s.facts.Held()).Minus(gone).Empty() && !missing.Minus(p.executed(s, a)).Empty():
@@ -236,37 +268,47 @@ func (p *Assessment) Target() (string, string) {
 	return s.server.Name, ""
 }
 
-// Fullest is the heir that answers and holds most of what the master was seen to have
-// committed, for a promotion that accepts loss: one in rotation, else one in quarantine
-// whose data is sound. Empty when none answers.
+// Fullest is the heir that answers and holds most of what the master was seen to have committed, for a promotion that
+// accepts loss: one in rotation that meets the requirements, else one that does not, else one in quarantine whose data is
+// sound. Empty when none answers.
 func (p *Assessment) Fullest() string {
-	best, most, in := "", int64(-1), false
+	best, most, bestRank := "", int64(0), -1
 	for _, heir := range p.Chain.heirs() {
-		s := p.seen[heir.Name]
-		if !s.up() || !p.Sound(heir.Name) || (in && heir.Standing != In) {
+		s, rank := p.seen[heir.Name], 0
+		switch {
+		case !s.up() || !p.Sound(heir.Name) || p.Unable(heir.Name, AsMaster) != nil:
 			continue
+		case heir.Standing == In && p.Barred(heir.Name, AsMaster) == nil:
+			rank = 2
+		case heir.Standing == In:
+			rank = 1
 		}
-		if n := s.facts.Held().Count(); n > most || (!in && heir.Standing == In) {
-			best, most, in = heir.Name, n, heir.Standing == In
+		if n := s.facts.Held().Count(); rank > bestRank || rank == bestRank && n > most {
+			best, most, bestRank = heir.Name, n, rank
 		}
 	}
 	return best
 }
 
-// second is the slave that should be the candidate for this master: the first in rotation, if possible in another zone.
+// second is the slave that should be the candidate for this master, by what the journal knows.
 func (c Chain) second(master Server) (Server, bool) {
-	first := -1
-	for i, s := range c.Servers {
-		switch {
-		case s.Seat != Slave || s.Standing != In || s.Name == master.Name:
-		case s.Zone != master.Zone:
-			return s, true
-		case first < 0:
-			first = i
+	return c.bestSlave(master, func(s Server) bool { return !s.Barred.Has(commits) && s.Suspect == nil && s.Promote != PromoteNever })
+}
+
+// bestSlave is, of the slaves in rotation that may, the first that the inventory prefers, else the first in another zone
+// than the master, else the first.
+func (c Chain) bestSlave(master Server, may func(Server) bool) (best Server, found bool) {
+	for _, s := range c.Servers {
+		if s.Seat == Slave && s.Standing == In && s.Name != master.Name && (!found || s.rankBeside(master) > best.rankBeside(master)) && may(s) {
+			best, found = s, true
 		}
 	}
-	if first < 0 {
-		return Server{}, false
+	return best, found
+}
+
+func (s Server) rankBeside(master Server) int {
+	if s.Zone != master.Zone {
+		return 2*s.preference() + 1
 	}
-	return c.Servers[first], true
+	return 2 * s.preference()
 }

@@ -35,7 +35,7 @@ func (m *Controller) noteUUIDs(ctx context.Context, c *topology.Assessment) erro
 		if facts == nil || facts.UUID == s.UUID {
 			continue
 		}
-		lost := s.UUID != "" && c.Chain.HasNothing(s.Name, *facts)
+		lost := s.UUID != "" && c.Chain.HasNothing(s.Name, *facts) || c.Chain.Emptied(s, *facts)
 		if s.Name == c.Chain.Master() {
 			lost = !c.SameMaster()
 		}

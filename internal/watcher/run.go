@@ -41,6 +41,9 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 			return m.leave(ctx, open, course, why)
 		}
 	}
+	if noted, err := m.noteFindings(ctx, c); noted || err != nil { // a clone takes hours, and a filter may not last as long
+		return noted, err
+	}
 	if open.Plan.Kind.Promotes() && !open.Undoing && open.Next == 0 {
 		err := m.env.Before(ctx, p)
 		if ctx.Err() != nil {
@@ -282,7 +285,8 @@ func (m *Controller) settleSessions(ctx context.Context, c *topology.Assessment)
 	}
 	var todo []topology.Server
 	for _, s := range c.Chain.Servers {
-		if c.Up(s.Name) && !m.settled[s.Name] {
+		// A server that was never examined may turn out to be another product's.
+		if facts, _ := c.Facts(s.Name); c.Up(s.Name) && !m.settled[s.Name] && (facts != nil || s.UUID != "") {
 			todo = append(todo, s)
 		}
 	}
