@@ -65,7 +65,7 @@ func (w *World) checkCopies(s *server, t txn) {
 	if chain.Master() != s.info.Name {
 		return // it was the master, and its ackers were others
 	}
-	if chain.Alone() {
+	if chain.Alone() || s.stranger {
 		return
 	}
 	need := chain.AcksNeeded()

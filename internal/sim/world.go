@@ -259,7 +259,7 @@ func (w *World) chain() topology.Chain {
 	policy, place := w.policy()
 	chain := topology.Chain{Product: Product, Policy: policy, Mode: topology.Auto, Epoch: 1}
 	seats := []topology.Seat{topology.Master, topology.Candidate, topology.Slave, topology.Dump}
-	if policy.AloneAfter > 0 {
+	if strings.HasPrefix(w.policyName, "two servers") {
 		seats = seats[:2]
 	}
 	for i, seat := range seats {

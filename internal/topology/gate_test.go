@@ -140,9 +140,9 @@ func TestWhatSpeaksAgainstAReplacement(t *testing.T) {
 		{"c does not answer", false, func(r *Replacement) { delete(r.Facts, "c") }},
 		{"b lacks 5 transactions that a copy must have", false, change("b", func(f *Facts) { f.Executed = GTIDSpan(uuidOf(0), 1, 4) })},
 		{"b holds 1 errant transactions itself", false, change("b", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(1), 1, 1)) })},
-		{"b does not hold everything (replicate_do_db)", false, change("b", func(f *Facts) { f.Partial = []string{"replicate_do_db"} })},
-		{"b applies everything 1h0m0s late", false, change("b", func(f *Facts) { f.Link.Delay = Duration(3600e9) })},
-		{"b replicates from other sources too (channel crm)", false, change("b", func(f *Facts) { f.Channels = []string{"crm"} })},
+		{"b may not be donor (filters: replicate_do_db)", false, change("b", func(f *Facts) { f.Partial = []string{"replicate_do_db"} })},
+		{"b may not be donor (source-delay", false, change("b", func(f *Facts) { f.Link.Delay = Duration(3600e9) })},
+		{"b may not be donor (one-channel: channel crm)", false, change("b", func(f *Facts) { f.Channels = []string{"crm"} })},
 		{"CLONE needs the same series", false, change("b", func(f *Facts) { f.Version = "8.4.3" })},
 		{"2 transactions are at c alone and cannot be saved", true, func(r *Replacement) { r.Saved = GTIDSet{} }},
 		{"2 transactions are at c alone and cannot be saved", true, change("c", func(f *Facts) {
