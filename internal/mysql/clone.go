@@ -59,6 +59,9 @@ func (s *Server) Clone(ctx context.Context, donor topology.Server) error {
 		case facts.Open():
 			return errors.New("the server is open for writes, so its data is not replaced: if it is not the master, run SET GLOBAL super_read_only = ON there")
 		}
+		if err := s.checkXA(ctx, conn); err != nil {
+			return err
+		}
 		touched = true
 		return s.prepareClone(ctx, conn, facts, donor)
 	})
@@ -197,8 +200,11 @@ func (s *Server) tendClone(ctx context.Context, ended <-chan error, applies bool
 		err := s.change(ctx, "seal", s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
 			facts, err := lookAt(ctx, conn)
 			c := facts.Clone // an earlier one until the statement runs
-			if err != nil || c == nil || c.State != topology.CloneInProgress || !c.Emptied || c.Stage == cloneDropStage {
+			if err != nil || c == nil || c.State != topology.CloneInProgress || !c.Emptied {
 				return err
+			}
+			if c.Stage == cloneDropStage {
+				return rollBackXA(ctx, conn)
 			}
 			err = sealEmptied(ctx, conn)
 			sealed = err == nil

@@ -33,6 +33,8 @@ const (
 	errReplicaNotConfigured = 1200
 	errLockWait             = 1205
 	errReadOnly             = 1290
+	errXAFailed             = 1401
+	errAccessDenied         = 1045
 	errMustChangePassword   = 1820
 	errPasswordExpired      = 1862
 	errSecureTransport      = 3159
@@ -88,6 +90,7 @@ func contactOf(err error) topology.Contact {
 	if number := serverNumber(err); number != 0 {
 		return contactOfNumber(number)
 	}
+	var call *os.SyscallError
 	var dns *net.DNSError
 	var network net.Error
 	switch {
@@ -99,6 +102,8 @@ func contactOf(err error) topology.Contact {
 		return topology.Refused
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH),
 		errors.Is(err, syscall.EHOSTDOWN), errors.Is(err, syscall.ETIMEDOUT):
+		return topology.Silent
+	case errors.As(err, &call) && call.Syscall == "connect" && errors.Is(call, syscall.EINVAL): // a blackhole route, see ip-route(8)
 		return topology.Silent
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return topology.Silent

@@ -31,6 +31,8 @@ func TestOnlyTheKernelAndSilenceCountAsSignsOfDeath(t *testing.T) {
 		{fmt.Errorf("%w: %w", mysqldriver.ErrInvalidConn, dial(syscall.ECONNRESET)), topology.Refused},
 		{dial(syscall.EHOSTUNREACH), topology.Silent},
 		{dial(syscall.ENETUNREACH), topology.Silent},
+		{dial(syscall.EINVAL), topology.Silent},
+		{os.NewSyscallError("setsockopt", syscall.EINVAL), topology.Unclear},
 		{dial(syscall.ETIMEDOUT), topology.Silent},
 		{context.DeadlineExceeded, topology.Silent},
 		{&net.OpError{Op: "read", Err: os.ErrDeadlineExceeded}, topology.Silent},

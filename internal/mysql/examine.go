@@ -171,7 +171,7 @@ func (x *Examination) account(ctx context.Context, name string, g *guest, privil
 }
 
 // laterPrivileges are those that accounts of earlier releases of failoverd lack. Little is amiss without them.
-var laterPrivileges = []string{"REPLICATION CLIENT", "TRANSACTION_GTID_TAG", "SUPER"}
+var laterPrivileges = []string{"REPLICATION CLIENT", "TRANSACTION_GTID_TAG", "SUPER", xaPrivilege}
 
 // replicationAccount tries the account from here. The account may be limited to
 // the replicas' hosts, so a failure is a warning.

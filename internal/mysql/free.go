@@ -13,7 +13,7 @@ import (
 // FreeLogins implements promote.Server. The order of its steps keeps two promises: no client gets OK for a commit that
 // no acker acknowledged, and nothing is written that does not wait for an acknowledgement.
 //
-//  1. The closing is begun. It waits for the waiting statement, and holds back all others.
+//  1. The closing is begun. It waits for the waiting commits, and holds back all others.
 //  2. Clients are disconnected. A client whose commit waits learns nothing, and the commit continues to wait.
 //  3. Semi-sync is switched off, if the closing is still pending at that moment: a frozen
 //     server may read the order late. The waiting commits end, the lock is released, and the server is closed.
@@ -22,25 +22,29 @@ import (
 // acknowledgements again.
 func (s *Server) FreeLogins(ctx context.Context) error {
 	const op = "free logins"
+	conn, closer, err := s.twoSessions(ctx)
+	if err != nil {
+		return wrapError(op, fmt.Errorf("two sessions are needed, and the server accepts no new one: %w", err))
+	}
 	var closed error
-	session, over := make(chan uint64, 1), make(chan struct{})
+	id, over := idOf(closer), make(chan struct{})
 	pending, giveUp := context.WithCancel(context.WithoutCancel(ctx))
 	defer giveUp()
 	go func() {
 		defer close(over)
-		closed = s.changeOn(pending, s.standing.db(), op, closingPatience, func(ctx context.Context, conn *sql.Conn) error {
-			session <- idOf(conn)
+		pending, cancel := context.WithTimeout(pending, closingPatience)
+		defer cancel()
+		closed = s.changeOn(pending, closer, op, func(ctx context.Context, conn *sql.Conn) error {
 			return exec(ctx, conn, closePatientlySQL)
 		})
 	}()
-	err := s.changeOn(ctx, s.standing.db(), op, s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
-		select {
-		case id := <-session:
-			return letGo(ctx, conn, id, over)
-		case <-ctx.Done():
-			giveUp()
-			return fmt.Errorf("the server lets nobody in, and two sessions of before are needed, of which one has ended: %w", ctx.Err())
-		}
+	// Thousands of clients take longer than the timeout: it bounds each statement.
+	cutting, cancel := context.WithTimeout(ctx, closingPatience/2)
+	defer cancel()
+	silence := time.AfterFunc(s.cfg.Timeout, cancel)
+	defer silence.Stop()
+	err = s.changeOn(cutting, conn, op, func(ctx context.Context, conn *sql.Conn) error {
+		return letGo(ctx, conn, id, over, func() { silence.Reset(s.cfg.Timeout) })
 	})
 	if err == nil {
 		select {
@@ -53,9 +57,32 @@ func (s *Server) FreeLogins(ctx context.Context) error {
 			err = fmt.Errorf("%s: the server is not read-only yet: %w", op, promote.ErrNotYet)
 		}
 	}
-	return errors.Join(err, s.changeOn(ctx, s.standing.db(), op, s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
-		return exec(ctx, conn, sourceSemiSyncAgainSQL)
-	}))
+	return errors.Join(err, s.waitAgain(context.WithoutCancel(ctx), op))
+}
+
+// twoSessions are the standing ones, or whichever can be had.
+func (s *Server) twoSessions(ctx context.Context) (first, second *sql.Conn, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer cancel()
+	if first, err = sessionOf(ctx, s.standing.db, s.pool); err != nil {
+		return nil, nil, err
+	}
+	if second, err = s.secondSession(ctx, first); err != nil {
+		first.Close()
+		return nil, nil, err
+	}
+	return first, second, nil
+}
+
+// waitAgain switches semi-sync on again at a server that stays open.
+func (s *Server) waitAgain(ctx context.Context, op string) error {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer cancel()
+	conn, err := sessionOf(ctx, s.standing.db, s.pool)
+	if err != nil {
+		return wrapError(op, err)
+	}
+	return s.changeOn(ctx, conn, op, func(ctx context.Context, conn *sql.Conn) error { return exec(ctx, conn, sourceSemiSyncAgainSQL) })
 }
 
 // closingPatience is longer than FreeLogins takes.
@@ -63,14 +90,14 @@ const closingPatience = time.Minute
 
 // letGo ends what waits for an acknowledgement once the session's closing holds back all
 // else. It has nothing to do when the closing is over.
-func letGo(ctx context.Context, conn *sql.Conn, closing uint64, over <-chan struct{}) error {
+func letGo(ctx context.Context, conn *sql.Conn, closing uint64, over <-chan struct{}, progress func()) error {
 	for {
 		var pending bool // super_read_only itself shows as on by now
 		if err := conn.QueryRowContext(ctx, fmt.Sprintf(closingPendingSQL, closing)).Scan(&pending); err != nil {
 			return err
 		}
 		if pending {
-			if err := cutClients(ctx, conn); err != nil {
+			if err := cutClients(ctx, conn, progress); err != nil {
 				return err
 			}
 			return exec(ctx, conn, fmt.Sprintf(sourceSemiSyncOffBehindSQL, closing))
@@ -85,8 +112,8 @@ func letGo(ctx context.Context, conn *sql.Conn, closing uint64, over <-chan stru
 	}
 }
 
-// cutClients ends the sessions of everybody but failoverd and the replicas.
-func cutClients(ctx context.Context, conn *sql.Conn) error {
+// cutClients ends the sessions of everybody but failoverd, the replicas and the recipients of a clone.
+func cutClients(ctx context.Context, conn *sql.Conn, progress func()) error {
 	rows, err := conn.QueryContext(ctx, clientsSQL)
 	if err != nil {
 		return err
@@ -107,6 +134,7 @@ func cutClients(ctx context.Context, conn *sql.Conn) error {
 		if err := exec(ctx, conn, fmt.Sprintf(killSQL, id)); err != nil && serverNumber(err) != errNoSuchThread {
 			return err
 		}
+		progress()
 	}
 	return nil
 }

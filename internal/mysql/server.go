@@ -390,11 +390,14 @@ func (s *Server) exec(ctx context.Context, op, statement string) error {
 	})
 }
 
-// read runs f on a session under a deadline.
+func (s *Server) pool() *sql.DB { return s.sessions.db }
+
+// read runs f on a session under a deadline. When the connections are used up, it borrows a standing one. A change never does:
+// a commit that waits would keep it.
 func (s *Server) read(ctx context.Context, op string, atMost time.Duration, f func(context.Context, *sql.Conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, atMost)
 	defer cancel()
-	conn, err := s.sessions.db.Conn(ctx)
+	conn, err := sessionOf(ctx, s.pool, s.standing.db)
 	if err != nil {
 		return wrapError(op, err)
 	}
@@ -407,19 +410,20 @@ func (s *Server) read(ctx context.Context, op string, atMost time.Duration, f fu
 // after its caller has given up. A broken session is never tried again: another
 // leader may have killed it.
 func (s *Server) change(ctx context.Context, op string, atMost time.Duration, f func(context.Context, *sql.Conn) error) error {
-	return s.changeOn(ctx, s.sessions.db, op, atMost, f)
-}
-
-func (s *Server) changeOn(ctx context.Context, db *sql.DB, op string, atMost time.Duration, f func(context.Context, *sql.Conn) error) error {
-	bounded, cancel := context.WithTimeout(ctx, atMost)
+	ctx, cancel := context.WithTimeout(ctx, atMost)
 	defer cancel()
-	conn, err := db.Conn(bounded)
+	conn, err := sessionOf(ctx, s.pool)
 	if err != nil {
 		return wrapError(op, err)
 	}
+	return s.changeOn(ctx, conn, op, f)
+}
+
+// changeOn is change on a given session, which it returns to its pool. ctx has the deadline.
+func (s *Server) changeOn(ctx context.Context, conn *sql.Conn, op string, f func(context.Context, *sql.Conn) error) error {
 	id := idOf(conn)
-	err = f(bounded, conn)
-	expired := bounded.Err() != nil
+	err := f(ctx, conn)
+	expired := ctx.Err() != nil
 	conn.Close()
 	if err != nil && expired {
 		s.kill(context.WithoutCancel(ctx), id)
@@ -432,7 +436,7 @@ func (s *Server) changeOn(ctx context.Context, db *sql.DB, op string, atMost tim
 func (s *Server) kill(ctx context.Context, id uint64) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout/4)
 	defer cancel()
-	conn, err := s.sessions.db.Conn(ctx)
+	conn, err := sessionOf(ctx, s.pool, s.standing.db)
 	if err != nil {
 		return
 	}

@@ -169,9 +169,9 @@ WHERE a.CHANNEL_NAME = ''`
 	closePatientlySQL = `SET SESSION lock_wait_timeout = 60, GLOBAL super_read_only = ON, SESSION lock_wait_timeout = 1`
 
 	// closingSQL says that the closing of a session waits, and so holds back what would
-	// write. 8.0.
+	// write. It waits for the global lock behind a statement, and for the commit lock behind a COMMIT. 8.0.
 	closingSQL = `EXISTS (SELECT 1 FROM performance_schema.metadata_locks m JOIN performance_schema.threads t ON t.THREAD_ID = m.OWNER_THREAD_ID
- WHERE m.OBJECT_TYPE = 'GLOBAL' AND m.LOCK_STATUS = 'PENDING' AND t.PROCESSLIST_ID = %d)`
+ WHERE m.OBJECT_TYPE IN ('GLOBAL', 'COMMIT') AND m.LOCK_STATUS = 'PENDING' AND t.PROCESSLIST_ID = %d)`
 
 	closingPendingSQL = `SELECT ` + closingSQL
 
@@ -180,12 +180,26 @@ WHERE a.CHANNEL_NAME = ''`
 	// sourceSemiSyncAgainSQL leaves everything but the switch as it was.
 	sourceSemiSyncAgainSQL = `SET GLOBAL rpl_semi_sync_source_enabled = ON`
 
-	// clientsSQL are all sessions except for those of failoverd, the replicas and the server itself. A session that is
+	// clientsSQL are all sessions except for those of failoverd, replicas, clones and the server itself. A session that is
 	// still logging in has written nothing, and may be the next acker's. 8.0.
 	clientsSQL = `SELECT t.PROCESSLIST_ID FROM performance_schema.threads t
  LEFT JOIN performance_schema.session_connect_attrs a ON a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = 'program_name'
- WHERE t.TYPE = 'FOREGROUND' AND t.PROCESSLIST_ID IS NOT NULL AND t.PROCESSLIST_COMMAND NOT IN ('Daemon', 'Connect') AND t.PROCESSLIST_COMMAND NOT LIKE 'Binlog Dump%'
+ WHERE t.TYPE = 'FOREGROUND' AND t.PROCESSLIST_ID IS NOT NULL AND t.PROCESSLIST_COMMAND NOT IN ('Daemon', 'Connect', 'clone') AND t.PROCESSLIST_COMMAND NOT LIKE 'Binlog Dump%'
  AND NOT ` + applies + ` AND NOT a.ATTR_VALUE <=> 'failoverd'`
+
+	// The limit of connections; see secondSession. 8.0. Privilege: SYSTEM_VARIABLES_ADMIN.
+	maxConnectionsSQL    = `SELECT @@GLOBAL.max_connections`
+	setMaxConnectionsSQL = `SET GLOBAL max_connections = ?`
+	moveReserveSQL       = `SET GLOBAL max_connections = GREATEST(@@GLOBAL.max_connections,
+ (SELECT CAST(VARIABLE_VALUE AS UNSIGNED) FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Threads_connected'))`
+
+	// Prepared XA transactions. super_read_only refuses none of these. 8.0. Privilege: XA_RECOVER_ADMIN, SYSTEM_VARIABLES_ADMIN.
+	recoverXASQL       = `XA RECOVER`
+	rollBackXASQL      = `XA ROLLBACK %s`
+	unloggedSessionSQL = `SET SESSION sql_log_bin = 0`
+
+	// writeLocksSQL says whether an open transaction has changed a user's table. 8.0. Privilege: SELECT on performance_schema.
+	writeLocksSQL = `SELECT EXISTS (SELECT 1 FROM performance_schema.data_locks WHERE LOCK_MODE = 'IX' AND OBJECT_SCHEMA <> 'mysql')`
 
 	// holdUpsSQL are the sessions that closeSQL waits for, in the order of their ids, and
 	// whether each may be ended and waits for a row lock. 8.0 (data_lock_waits).
@@ -431,6 +445,9 @@ var createHeartbeatSQL = []string{
 		" written DATETIME(6) NOT NULL COMMENT 'UTC, by the clock of the master') ENGINE = InnoDB COMMENT 'a row for each watcher of failoverd'",
 }
 
+// xaPrivilege lets an account list prepared XA transactions.
+const xaPrivilege = "XA_RECOVER_ADMIN"
+
 // The privileges of the three accounts; see Grants.
 var (
 	// replicationTables are what Look reads beyond what everybody may read.
@@ -450,7 +467,7 @@ var (
 	// see homeSQL.
 	controlPrivileges = []string{"RELOAD", "REPLICATION_SLAVE_ADMIN", "SYSTEM_VARIABLES_ADMIN", "CONNECTION_ADMIN",
 		"CLONE_ADMIN", "EVENT", "SYSTEM_USER", "REFERENCES", "REPLICATION CLIENT", "SUPER", "SET_USER_ID",
-		"SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER", "TRANSACTION_GTID_TAG"}
+		"SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER", "TRANSACTION_GTID_TAG", xaPrivilege}
 	// persistOnlyPrivileges let "doctor --fix" set what counts from the next start; no
 	// need of failoverd's otherwise.
 	persistOnlyPrivileges = []string{"SYSTEM_VARIABLES_ADMIN", "PERSIST_RO_VARIABLES_ADMIN"}

@@ -17,7 +17,7 @@ const standByAfter = 500 * time.Millisecond
 // standByEvery is how often the standing sessions are tried.
 const standByEvery = time.Minute
 
-// standing are two sessions that nobody but FreeLogins uses: when a statement keeps everybody from logging in, only what
+// standing are two sessions that are kept for FreeLogins: when a statement keeps everybody from logging in, only what
 // was there before helps, and the sessions of the looks may be in use or have ended with a look that took too long.
 type standing struct {
 	of    *sessions

@@ -1,0 +1,140 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	mysqldriver "github.com/go-sql-driver/mysql"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/promote/servertest"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+)
+
+// asRoot runs statements on one session.
+func asRoot(t *testing.T, s *testenv.Server, statements ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	conn, err := s.DB().Conn(ctx)
+	require.NoError(t, err)
+	defer discard(conn)
+	for _, statement := range statements {
+		require.NoError(t, exec(ctx, conn, statement), statement)
+	}
+}
+
+func awaitFacts(t *testing.T, s *Server, what string, holds func(topology.Facts) bool) (facts topology.Facts) {
+	t.Helper()
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		var err error
+		facts, err = s.Look(context.Background())
+		require.NoError(t, err)
+		require.True(t, holds(facts), "%+v %+v", facts, facts.Link)
+	}, time.Minute, 20*time.Millisecond, what)
+	return facts
+}
+
+// commitUntilFull has clients commit until the server refuses the next. Each tells how its COMMIT ended.
+func commitUntilFull(t *testing.T, s *testenv.Server) (commits []chan error) {
+	connector, err := mysqldriver.NewConnector(&mysqldriver.Config{Net: "tcp", Addr: s.Addr(), Logger: &mysqldriver.NopLogger{},
+		User: testenv.Accounts.App.User, Passwd: testenv.Accounts.App.Password})
+	require.NoError(t, err)
+	db := sql.OpenDB(connector)
+	t.Cleanup(func() { db.Close() })
+	for {
+		conn, err := db.Conn(t.Context())
+		if connectionsUsedUp(err) {
+			return commits
+		}
+		require.NoError(t, err)
+		require.NoError(t, exec(t.Context(), conn, "BEGIN"))
+		require.NoError(t, exec(t.Context(), conn, fmt.Sprintf("INSERT INTO shop.facts VALUES ('%d')", len(commits))))
+		ended := make(chan error, 1)
+		commits = append(commits, ended)
+		go func() {
+			defer conn.Close()
+			ended <- exec(t.Context(), conn, "COMMIT")
+		}()
+	}
+}
+
+func TestFreeLoginsWhenWaitingCommitsHoldAllConnections(t *testing.T) {
+	for name, early := range map[string]bool{"by the leader that was there": true, "by a leader elected meanwhile": false} {
+		t.Run(name, func(t *testing.T) {
+			a, ctx := chain(t).Server("a"), t.Context()
+			asRoot(t, a, "SET GLOBAL read_only = OFF, GLOBAL rpl_semi_sync_source_enabled = ON, GLOBAL max_connections = 40")
+			t.Cleanup(func() { asRoot(t, a, "SET GLOBAL max_connections = 200") })
+			leader := control(t, a)
+			leader.cfg.Timeout = 10 * time.Second
+			if early {
+				require.NoError(t, leader.KillOlderSessions(ctx))
+			}
+			commits := commitUntilFull(t, a)
+			if early { // its pool's session is lost, and a person has the reserved connection
+				conn, err := leader.pool().Conn(ctx)
+				require.NoError(t, err)
+				defer conn.Close()
+				person, err := sessionOf(ctx, control(t, a).pool)
+				require.NoError(t, err)
+				defer person.Close()
+			} else {
+				require.NoError(t, leader.KillOlderSessions(ctx))
+			}
+			awaitFacts(t, leader, "commits wait", func(f topology.Facts) bool { return f.Source.Waiting > 0 })
+
+			require.NoError(t, leader.FreeLogins(ctx))
+			for _, ended := range commits {
+				assert.Error(t, <-ended, "nobody acknowledged it")
+			}
+			freed := awaitFacts(t, leader, "there is room", func(f topology.Facts) bool { return f.Source.Waiting == 0 })
+			assert.True(t, freed.SuperReadOnly)
+			var limit int
+			require.NoError(t, leader.standing.db().QueryRowContext(ctx, maxConnectionsSQL).Scan(&limit))
+			assert.Equal(t, 40, limit)
+		})
+	}
+}
+
+func TestACloneGetsPastPreparedXAAndTheWaitingCommitsOfItsDonor(t *testing.T) {
+	c, ctx := chain(t), t.Context()
+	a := &realNode{t: t, mysqld: c.Server("a"), server: control(t, c.Server("a"))}
+	b := &realNode{t: t, mysqld: c.Server("b"), server: control(t, c.Server("b"))}
+	a.server.cfg.Timeout, b.server.cfg.Timeout = 10*time.Second, 10*time.Second
+	const xid = `'it''s', X'00ff', 7`
+	asRoot(t, b.mysqld, "SET GLOBAL read_only = OFF", "REVOKE XA_RECOVER_ADMIN ON *.* FROM fd_control",
+		"XA START "+xid, "INSERT INTO shop.facts VALUES ('xa')", "XA END "+xid, "XA PREPARE "+xid)
+	asRoot(t, b.mysqld, closeSQL)
+	require.ErrorContains(t, b.server.Clone(ctx, a.Place()), "GRANT XA_RECOVER_ADMIN")
+	asRoot(t, b.mysqld, "SET GLOBAL read_only = OFF", "GRANT XA_RECOVER_ADMIN ON *.* TO fd_control", closeSQL)
+
+	b.server.cfg.Replication.Account.Password = "wrong"
+	require.Error(t, b.server.Clone(ctx, a.Place()))
+	b.server.cfg.Replication = credentials.Replication
+	prepared := func() (xids []string) {
+		require.NoError(t, b.server.read(ctx, "XA", time.Minute, func(ctx context.Context, conn *sql.Conn) (err error) {
+			xids, err = preparedXA(ctx, conn)
+			return err
+		}))
+		return xids
+	}
+	require.Equal(t, []string{"X'69742773',X'00ff',7"}, prepared(), "a clone that is refused changes nothing")
+
+	asRoot(t, a.mysqld, "SET GLOBAL read_only = OFF, GLOBAL rpl_semi_sync_source_enabled = ON")
+	write := a.Write("waits")
+	awaitFacts(t, a.server, "a commit waits", func(f topology.Facts) bool { return f.Source.Waiting > 0 })
+	require.NoError(t, b.server.Clone(ctx, a.Place()))
+	awaitFacts(t, b.server, "the copy waits too", func(f topology.Facts) bool { return strings.HasPrefix(f.Clone.Stage, "PAGE COPY") })
+	require.NoError(t, a.server.FreeLogins(ctx))
+	assert.Equal(t, servertest.Lost, <-write)
+	facts, _ := cloned(t, b)
+	assert.Equal(t, topology.CloneCompleted, facts.Clone.State, "%+v", facts.Clone)
+	assert.Empty(t, prepared())
+	assert.True(t, facts.Executed.OfServer(facts.UUID).Empty())
+}

@@ -1,0 +1,65 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"time"
+)
+
+// reserveRetry is the time between two logins at a server whose connections are used up.
+const reserveRetry = 10 * time.Millisecond
+
+func connectionsUsedUp(err error) bool { return serverNumber(err) == errTooManyConnections }
+
+// sessionOf takes a session from the first pool that has or gets one. MySQL reserves one connection beyond max_connections for
+// administrators, but every client occupies it while it is being refused. So the login is repeated until ctx ends.
+func sessionOf(ctx context.Context, pools ...func() *sql.DB) (*sql.Conn, error) {
+	var full error
+	for {
+		for _, pool := range pools {
+			conn, err := pool().Conn(ctx)
+			switch {
+			case connectionsUsedUp(err):
+				full = err
+			case err != nil && full != nil && ctx.Err() != nil:
+				return nil, full // the server did answer
+			default:
+				return conn, err
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil, full
+		case <-time.After(reserveRetry):
+		}
+	}
+}
+
+// secondSession gets one more session, also when the first has the reserved connection. For that login it raises max_connections
+// to the number of connections in use: that moves the reserved connection up, and gives clients no room.
+func (s *Server) secondSession(ctx context.Context, first *sql.Conn) (second *sql.Conn, err error) {
+	if second, err = s.standing.db().Conn(ctx); !connectionsUsedUp(err) {
+		return second, err
+	}
+	// The end of ctx must not break the session that has to restore the limit.
+	lasting, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*s.cfg.Timeout)
+	defer cancel()
+	var limit int
+	if err := first.QueryRowContext(lasting, maxConnectionsSQL).Scan(&limit); err != nil {
+		return nil, err
+	}
+	for connectionsUsedUp(err) {
+		if err = exec(lasting, first, moveReserveSQL); err == nil {
+			time.Sleep(reserveRetry)
+			second, err = s.standing.db().Conn(ctx)
+		}
+	}
+	if _, failed := first.ExecContext(lasting, setMaxConnectionsSQL, limit); failed != nil {
+		if second != nil {
+			second.Close()
+		}
+		return nil, errors.Join(err, failed)
+	}
+	return second, err
+}
