@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-mysql-org/go-mysql/client"
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -68,7 +69,11 @@ func (c Config) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield 
 	syncer := replication.NewBinlogSyncer(replication.BinlogSyncerConfig{
 		ServerID: 1<<31 + rand.Uint32N(1<<31), Flavor: gomysql.MySQLFlavor,
 		Host: host, Port: uint16(number), User: account.User, Password: account.Password, TLSConfig: c.binlogTLS(host),
-		Localhost:       "failoverd",
+		Localhost: "failoverd",
+		Option: func(conn *client.Conn) error {
+			_, err := conn.Execute(ownReaderSQL)
+			return err
+		},
 		Dialer:          dialerOf(ctx),
 		RawModeEnabled:  true, // the reader parses it
 		HeartbeatPeriod: binlogHeartbeat, ReadTimeout: binlogSilence, DisableRetrySync: true,

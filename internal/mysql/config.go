@@ -47,8 +47,10 @@ type Config struct {
 	Account Account
 	// TLS is nil for plain text; passwords are then sent RSA-encrypted.
 	TLS *tls.Config
-	// Replication is what Follow gives to replicas; only Open needs it.
+	// Replication is what Follow gives to replicas, and what looks compare links with.
 	Replication Replication
+	// Control is for NewProbe. With it the probe tries the control and the replication login regularly, and sees tables.
+	Control Account
 	// Timeout bounds each call of Server, 2 s when zero; calls that wait for
 	// replication threads take up to twice that.
 	Timeout time.Duration
@@ -63,6 +65,8 @@ type Config struct {
 	CloneDataRate    int
 	CloneNetworkRate int
 }
+
+func (c Config) triesLogins() bool { return c.Control.User != "" }
 
 // connectTimeout bounds the TCP connect; the handshake has the call's deadline.
 const connectTimeout = time.Second

@@ -37,6 +37,7 @@ const (
 	errAccessDenied         = 1045
 	errMustChangePassword   = 1820
 	errPasswordExpired      = 1862
+	errClientTLS            = 2026
 	errSecureTransport      = 3159
 	errTooManyClones        = 3634
 	errNotSupervised        = 3707

@@ -200,20 +200,20 @@ func (x *Examination) replicationAccount(ctx context.Context, c Credentials) {
 
 // gather reads what the table of requirements needs.
 func gather(ctx context.Context, at position, c Credentials, by *guest) (examined, error) {
-	e := examined{boot: map[string]bootValue{}, place: at, probe: Account{User: c.Probe.User}}
+	e := examined{place: at, probe: Account{User: c.Probe.User}}
 	err := by.ask(ctx, "examine", func(ctx context.Context, conn *sql.Conn) (err error) {
-		by.session.expect(factsByName.whole, marksSQL, bootSQL, namedHostsSQL)
+		by.session.expect(factsByName, marksSQL, bootSQL, namedHostsSQL)
 		if e.facts, err = lookAt(ctx, conn); err != nil {
 			return err
 		}
 		_ = conn.QueryRowContext(ctx, marksSQL).Scan(&e.stopsClosed, &e.rewinds) // an account that may not read it sees no mark
-		if err := e.readBoot(ctx, conn); err != nil {
+		if e.boot, err = bootValuesOf(ctx, conn); err != nil {
 			return err
 		}
 		if e.named.unasked = by.cfg.Account != c.Control; !e.named.unasked {
 			e.named = namedHostsOf(ctx, conn)
 		}
-		by.session.expect(logStatusSQL, foreignTablesSQL)
+		by.session.expect(databasesSQL, logStatusSQL, foreignTablesSQL)
 		e.survey(ctx, conn)
 		if isOutside(at.server) {
 			e.tables, err = tablesOf(ctx, conn)
@@ -236,29 +236,12 @@ func gather(ctx context.Context, at position, c Credentials, by *guest) (examine
 
 // survey comes last, for it may have to wait; what it cannot find is not known.
 func (e *examined) survey(ctx context.Context, conn *sql.Conn) {
-	found, err := surveyOf(ctx, conn, surveyed{})
-	e.unloggedKnown = err == nil && found.unloggedKnown
-	e.facts.ForeignTables = found.foreignTables
-	e.facts.Partial = append(e.facts.Partial, found.unlogged...)
-}
-
-func (e *examined) readBoot(ctx context.Context, conn *sql.Conn) error {
-	rows, err := conn.QueryContext(ctx, bootSQL)
-	if err != nil {
-		return err
+	var found surveyed
+	if found.readContents(ctx, conn) == nil {
+		_ = found.readTables(ctx, conn)
 	}
-	defer rows.Close()
-	for rows.Next() {
-		var name string
-		var b bootValue
-		var persisted sql.NullString
-		if err := rows.Scan(&name, &b.source, &b.now, &persisted); err != nil {
-			return err
-		}
-		b.persisted = persisted.String
-		e.boot[name] = b
-	}
-	return rows.Err()
+	found.addTo(&e.facts)
+	e.unloggedKnown, e.facts.BootsOpen, e.facts.BootsArmed = found.unloggedKnown, e.boot.open(), e.boot.armed()
 }
 
 // ExamineChain examines every server at once and then what they are to each

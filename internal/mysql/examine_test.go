@@ -90,7 +90,7 @@ func TestExamineFindsWhatIsBroken(t *testing.T) {
 		exec("a", "CREATE USER app@'web1.example.net', app@'10.0.0.%', app@'fd00::1'")
 		f := finding(t, Examine(ctx, a, credentials).Findings, "a", "named-hosts")
 		assert.Equal(t, "locked out, for they were made for host names (1): app@web1.example.net", f.Found)
-		exec("a", "REVOKE SELECT (User, Host) ON mysql.user FROM fd_control@'%'")
+		exec("a", "REVOKE SELECT ON *.* FROM fd_control@'%'", "REVOKE SELECT (User, Host) ON mysql.user FROM fd_control@'%'")
 		f = finding(t, Examine(ctx, a, credentials).Findings, "a", "named-hosts")
 		assert.Equal(t, unknownAccounts, f.Found)
 		exec("a", strings.Replace(f.Mend, "the control account", "fd_control@'%'", 1), "DROP USER app@'web1.example.net', app@'10.0.0.%', app@'fd00::1'")

@@ -109,10 +109,11 @@ const never = 24 * time.Hour
 
 // counters are the status variables of factsSQL. Those of a plugin that is not installed are missing.
 type counters struct {
-	Uptime  string `json:"uptime"`
-	On      string `json:"rpl_semi_sync_source_status"`
-	Clients string `json:"rpl_semi_sync_source_clients"`
-	Waiting string `json:"rpl_semi_sync_source_wait_sessions"`
+	Uptime      string `json:"uptime"`
+	Connections string `json:"threads_connected"`
+	On          string `json:"rpl_semi_sync_source_status"`
+	Clients     string `json:"rpl_semi_sync_source_clients"`
+	Waiting     string `json:"rpl_semi_sync_source_wait_sessions"`
 }
 
 // take reads the columns of factsSQL, in their order.
@@ -137,13 +138,17 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	f.Source.On = status.On == "ON"
 	f.Source.Clients, _ = strconv.Atoi(status.Clients)
 	f.Source.Waiting, _ = strconv.Atoi(status.Waiting)
+	connections, _ := strconv.ParseInt(status.Connections, 10, 64)
+	f.ConnectionsFull = connections >= r.integer()
 
 	host, port := r.text(), r.integer()
 	link := &topology.Link{SourceUUID: r.text(), IO: topology.ThreadState(r.text()), SQL: topology.ThreadState(r.text())}
 	link.Silence, link.Signs = topology.Duration(silence(link.IO, r.number(), r.number())), r.text()
 	received := r.text()
 	link.AutoPosition, link.Heartbeat = r.flag(), topology.Duration(r.number().Float64*float64(time.Second))
-	link.IOError = replicationError(r.integer(), r.text())
+	link.TLS = topology.LinkTLS{On: r.flag(), Verify: r.flag(), CA: r.text(), Cert: r.text(), Key: r.text()}
+	receiverError := r.integer()
+	link.IOError, link.Drift = replicationError(receiverError, r.text()), g.replication.drift(link.TLS, receiverError)
 	applierError := r.integer()
 	link.SQLError, link.Torn = replicationError(applierError, r.text()), slices.Contains(unreadable, applierError)
 	f.HangingCommits, f.LoginsHeldBy, f.WritesHeldBy = int(r.integer()), r.text(), r.text()
@@ -152,8 +157,11 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	if f.Clone, err = cloneOf(r.bytes(), f.Executed); err != nil {
 		return err
 	}
-	if err := g.takeRare(r.bytes(), f); err != nil {
-		return fmt.Errorf("filters: %w", err)
+	if f.Replicas, err = g.replicas.of(r.bytes(), replicasOf); err != nil {
+		return err
+	}
+	if err := takeFilters(r, f); err != nil {
+		return err
 	}
 	if host == "" {
 		return nil

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/maphash"
 	"slices"
@@ -19,18 +17,40 @@ import (
 // factsQuery remembers how a server can be looked at, and what of it changes rarely.
 type factsQuery struct {
 	// often says that it looks every second: what matters at a server that takes writes is asked there alone.
-	often   bool
-	byTable atomic.Bool // some variable does not exist, or the clones may not be seen
-	rare    atomic.Pointer[rareFacts]
-	latest  atomic.Pointer[settings]
-	survey  survey
+	often       bool
+	byTable     atomic.Bool // some variable does not exist, or the clones may not be seen
+	replication Replication // what links are compared with
+	settings    parsed[*settings]
+	replicas    parsed[[]topology.Replica]
+	survey      survey
 }
 
-// settings are a server's variables, and a hash of the text that they were read from. They seldom change, and nobody
-// changes the map.
+// parsed keeps what was made of a column that seldom changes, for as long as the server sends the same text. Nobody changes the value.
+type parsed[T any] struct{ latest atomic.Pointer[hashed[T]] }
+
+type hashed[T any] struct {
+	hash  uint64
+	value T
+}
+
+var textSeed = maphash.MakeSeed()
+
+func (p *parsed[T]) of(text []byte, parse func([]byte) (T, error)) (T, error) {
+	hash := maphash.Bytes(textSeed, text)
+	if known := p.latest.Load(); known != nil && known.hash == hash {
+		return known.value, nil
+	}
+	value, err := parse(text)
+	if err == nil {
+		p.latest.Store(&hashed[T]{hash, value})
+	}
+	return value, err
+}
+
+// settings are a server's variables.
 type settings struct {
-	text   uint64
-	values map[string]string
+	partial []string
+	values  map[string]string
 	// source and offers are what they say of semi-sync.
 	source topology.SourceSemiSync
 	offers bool
@@ -38,16 +58,12 @@ type settings struct {
 
 var commonValues = map[string]string{"ON": "ON", "OFF": "OFF", "1": "1", "STRICT": "STRICT", "ABORT_SERVER": "ABORT_SERVER"}
 
-var settingsSeed = maphash.MakeSeed()
-
-func (g *factsQuery) takeSettings(text []byte, f *topology.Facts) (err error) {
-	known := g.latest.Load()
-	if known == nil || known.text != maphash.Bytes(settingsSeed, text) {
-		if known, err = settingsOf(text); err != nil {
-			return err
-		}
-		g.latest.Store(known)
+func (g *factsQuery) takeSettings(text []byte, f *topology.Facts) error {
+	known, err := g.settings.of(text, settingsOf)
+	if err != nil {
+		return err
 	}
+	addPartial(f, known.partial)
 	f.Settings, f.Source, f.ReplicaSemiSync = known.values, known.source, known.offers
 	return nil
 }
@@ -57,7 +73,7 @@ func settingsOf(text []byte) (*settings, error) {
 	if err := nameValues(text, &read); err != nil {
 		return nil, err
 	}
-	s := &settings{text: maphash.Bytes(settingsSeed, text), values: make(map[string]string, len(read))}
+	s := &settings{values: make(map[string]string, len(read))}
 	for _, v := range variables {
 		if value, there := read[v.name]; there {
 			s.values[v.name] = cmp.Or(commonValues[value], value) // both are kept once for all servers
@@ -67,27 +83,22 @@ func settingsOf(text []byte) (*settings, error) {
 	s.source.Installed, s.source.Enabled = installed, enabled == "ON"
 	s.source.Acks, _ = strconv.Atoi(read["rpl_semi_sync_source_wait_for_replica_count"])
 	s.offers = read["rpl_semi_sync_replica_enabled"] == "ON"
+	s.partial = partialSettings(s.values)
 	return s, nil
 }
 
-// rareFacts are those that a person changes, now and then. They are read once a minute.
-type rareFacts struct {
-	Filters  []string `json:"filters"`
-	Channels []string `json:"channels"`
-	read     time.Time
-}
-
-const rareEvery = time.Minute
-
 // at gathers the facts of the server in one round trip, and one more for its events.
 func (g *factsQuery) at(ctx context.Context, conn querier) (topology.Facts, error) {
+	sent := time.Now()
 	f, err := g.look(ctx, conn)
 	if err != nil {
 		return f, err
 	}
-	found := g.survey.at(ctx, f.Uptime)
-	f.ForeignTables, f.Refuses = found.foreignTables, found.refused
-	f.Partial = partial(f.Settings, g.rare.Load().Filters, found.unlogged)
+	every := surveyEvery
+	if !g.often && f.Link != nil { // a step needs fresh databases only of a server that may be somebody else's
+		every = surveyRarely
+	}
+	g.survey.complete(ctx, &f, sent, every)
 	return f, nil
 }
 
@@ -123,24 +134,12 @@ func (g *factsQuery) look(ctx context.Context, conn querier) (topology.Facts, er
 // of an older setup may not be allowed to read them.
 func noClones(number uint16) bool { return number == errNoSuchTable || number == errTableDenied }
 
-// factsStatements are factsSQL without the rare facts, and with them.
-type factsStatements struct{ usual, whole string }
-
 // The settings by name include a variable that exists where the tables of the clones do.
-var factsByName, factsByTable = factsWith(settingsByName, latestCloneSQL), factsWith(settingsByTable, "NULL")
+var factsByName, factsByTable = fmt.Sprintf(factsSQL, settingsByName, latestCloneSQL), fmt.Sprintf(factsSQL, settingsByTable, "NULL")
 
-func factsWith(settings, clone string) factsStatements {
-	return factsStatements{fmt.Sprintf(factsSQL, settings, clone, "NULL"), fmt.Sprintf(factsSQL, settings, clone, filtersSQL)}
-}
+func isUsual(query string) bool { return query == factsByName || query == factsByTable }
 
-func isUsual(query string) bool { return query == factsByName.usual || query == factsByTable.usual }
-
-// read asks for the rare facts as well when they are due.
-func (g *factsQuery) read(ctx context.Context, conn querier, by factsStatements) (f topology.Facts, err error) {
-	statement := by.usual
-	if rare := g.rare.Load(); rare == nil || time.Since(rare.read) > rareEvery {
-		statement = by.whole
-	}
+func (g *factsQuery) read(ctx context.Context, conn querier, statement string) (f topology.Facts, err error) {
 	if err := readRow(ctx, conn, statement, func(r *row) error { return g.take(r, &f) }); err != nil {
 		return f, err
 	}
@@ -151,23 +150,6 @@ func (g *factsQuery) read(ctx context.Context, conn querier, by factsStatements)
 		f.LoginsHeldBy = "" // it is at work, and ends by itself
 	}
 	return f, err
-}
-
-// takeRare keeps the rare facts, if there is a text of them.
-func (g *factsQuery) takeRare(text []byte, f *topology.Facts) error {
-	rare := g.rare.Load()
-	if len(text) > 0 {
-		rare = &rareFacts{read: time.Now()}
-		if err := json.Unmarshal(text, rare); err != nil {
-			return err
-		}
-		g.rare.Store(rare)
-	}
-	if rare == nil {
-		return errors.New("the server's answer lacks them")
-	}
-	f.Channels = rare.Channels
-	return nil
 }
 
 // on is at, for a session of a pool.

@@ -39,6 +39,7 @@ func Grants(c Credentials) []string {
 	return append(out,
 		"GRANT "+forEveryVersion(probePrivileges)+" ON *.* TO "+grantee(c.Probe),
 		"GRANT "+forEveryVersion(controlPrivileges)+" ON *.* TO "+grantee(c.Control),
+		"GRANT "+strings.Join(VerifyPrivileges, ", ")+" ON *.* TO "+grantee(c.Control),
 		"GRANT "+accountsPrivilege+" TO "+grantee(c.Control),
 		"GRANT "+forEveryVersion(replicationPrivileges)+" ON *.* TO "+grantee(c.Replication.Account))
 }

@@ -32,7 +32,7 @@ type purpose int
 
 const (
 	stays    purpose = iota // for any statements, and for any time
-	examines                // for some queries, which it may send several at a time
+	examines                // for some queries, which it may send several at a time; a new leader spares it
 )
 
 // visit logs in. What went wrong is told by the questions.
@@ -45,7 +45,8 @@ func visit(ctx context.Context, cfg Config, why purpose) *guest {
 	defer cancel()
 	dialer, d := net.Dialer{Timeout: connectTimeout}, g.cfg.driverConfig()
 	if why == examines {
-		dialer.KeepAlive, d.MultiStatements = -1, true
+		d.MultiStatements = true
+		d.ConnectionAttributes += "," + readsOnly + ":1"
 	}
 	tcp, err := dialer.DialContext(ctx, d.Net, d.Addr)
 	if err != nil {

@@ -33,7 +33,7 @@ func NewProbe(cfg Config) (*Probe, error) {
 		return nil, err
 	}
 	p := &Probe{cfg: cfg, lost: make(chan struct{}, 1), turn: semaphore.NewWeighted(1), heart: newHeart(), looks: newLooks(), query: factsQuery{often: true}}
-	p.query.survey.sessions = rareSessions{&p.cfg}
+	p.query.survey.cfg, p.query.replication = &p.cfg, cfg.Replication
 	return p, nil
 }
 

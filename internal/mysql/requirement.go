@@ -57,7 +57,7 @@ var failInsteadOfWarn = map[string]func(examined) bool{
 // examined is everything that the checks look at.
 type examined struct {
 	facts topology.Facts
-	boot  map[string]bootValue
+	boot  bootValues
 	place position
 	// stopsClosed says that whatever stops the server left its mark.
 	stopsClosed bool
@@ -97,13 +97,6 @@ func placeIn(chain topology.Chain, server topology.Server) position {
 		p.mayAck = p.acks || chain.NextAcker() == server.Name
 	}
 	return p
-}
-
-// bootValue is what is known of a variable's value at the next start.
-type bootValue struct {
-	source    string // VARIABLE_SOURCE, such as COMPILED, GLOBAL, DYNAMIC
-	now       string
-	persisted string // empty when it is not persisted
 }
 
 // Requirements returns the table, in the order in which it is checked.

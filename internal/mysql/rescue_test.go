@@ -87,13 +87,13 @@ func TestFreeLoginsWhenWaitingCommitsHoldAllConnections(t *testing.T) {
 			} else {
 				require.NoError(t, leader.KillOlderSessions(ctx))
 			}
-			awaitFacts(t, leader, "commits wait", func(f topology.Facts) bool { return f.Source.Waiting > 0 })
+			awaitFacts(t, leader, "commits wait", func(f topology.Facts) bool { return f.ConnectionsFull && f.Source.Waiting > 0 })
 
 			require.NoError(t, leader.FreeLogins(ctx))
 			for _, ended := range commits {
 				assert.Error(t, <-ended, "nobody acknowledged it")
 			}
-			freed := awaitFacts(t, leader, "there is room", func(f topology.Facts) bool { return f.Source.Waiting == 0 })
+			freed := awaitFacts(t, leader, "there is room", func(f topology.Facts) bool { return !f.ConnectionsFull })
 			assert.True(t, freed.SuperReadOnly)
 			var limit int
 			require.NoError(t, leader.standing.db().QueryRowContext(ctx, maxConnectionsSQL).Scan(&limit))

@@ -39,7 +39,8 @@ func Open(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, sessions: pool, closing: make(chan struct{}), query: factsQuery{survey: survey{sessions: pool}}}
+	s := &Server{cfg: cfg, sessions: pool, closing: make(chan struct{})}
+	s.query.survey.cfg, s.query.replication = &s.cfg, cfg.Replication
 	s.standing = &standing{of: pool}
 	pool.lost = s.standBy
 	return s, nil
@@ -100,22 +101,6 @@ func (s *Server) StopReceiver(ctx context.Context) error {
 	return fmt.Errorf("stop receiver: the IO thread is still %s: %w", state, promote.ErrNotYet)
 }
 
-// StartReceiver implements promote.Server. The heartbeat can be changed only while the
-// receiver is stopped and the applier is not: else the relay log would go.
-func (s *Server) StartReceiver(ctx context.Context) error {
-	return s.change(ctx, "start receiver", s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
-		var quicken bool
-		err := conn.QueryRowContext(ctx, slowHeartbeatSQL).Scan(&quicken)
-		if err == nil && quicken {
-			err = exec(ctx, conn, heartbeatPeriodSQL)
-		}
-		if err != nil && serverNumber(err) == 0 {
-			return err
-		}
-		return exec(ctx, conn, startReceiverSQL) // a slow heartbeat is better than none
-	})
-}
-
 // StartApplier implements promote.Server.
 func (s *Server) StartApplier(ctx context.Context) error {
 	return s.exec(ctx, "start applier", startApplierSQL)
@@ -125,29 +110,18 @@ func (s *Server) StartApplier(ctx context.Context) error {
 // so the receiver is stopped first and the applier given a second to execute what
 // is left. When that is not enough ErrNotYet is returned, with the link and its
 // relay log still there and the receiver stopped, so that a repetition succeeds.
-func (s *Server) Follow(ctx context.Context, source topology.Server, _ topology.LinkTLS) error {
+func (s *Server) Follow(ctx context.Context, source topology.Server, tls topology.LinkTLS) error {
 	op := "follow " + source.Name
 	account := s.cfg.Replication.Account
 	if account.User == "" {
 		return fmt.Errorf("%s: no replication account is configured", op)
 	}
-	args := []any{source.Host, source.Port, account.User, account.Password}
-	tls := ""
-	switch {
-	case s.cfg.Replication.CA != "":
-		tls, args = changeSourceTLSCA, append(args, s.cfg.Replication.CA, !s.cfg.Replication.AnyHost)
-	case s.cfg.Replication.TLS:
-		tls = changeSourceTLS
-	}
-	stopped, err := s.haltApplier(ctx, op)
-	if err != nil {
-		return err
-	}
-	return s.change(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
-		if err := stopDrained(ctx, conn, stopped); err != nil {
-			return err
+	return s.replaceLink(ctx, op, func(ctx context.Context, conn *sql.Conn, before linkState) error {
+		options, args := "", []any{source.Host, source.Port, account.User, account.Password}
+		if want := raised(raised(s.cfg.Replication.linkTLS(), before.tls), tls); want.On { // else the server's default stays
+			options, args = changeSourceTLS, append(args, tlsArguments(want)...)
 		}
-		if _, err := conn.ExecContext(ctx, fmt.Sprintf(changeSourceSQL, tls), args...); err != nil {
+		if _, err := conn.ExecContext(ctx, fmt.Sprintf(changeSourceSQL, options), args...); err != nil {
 			return err
 		}
 		return exec(ctx, conn, startReplicaSQL)
@@ -157,16 +131,33 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, _ topology.
 // ForgetSource implements promote.Server. It keeps an undrained relay log as
 // Follow does.
 func (s *Server) ForgetSource(ctx context.Context) error {
-	stopped, err := s.haltApplier(ctx, "forget source")
+	return s.replaceLink(ctx, "forget source", func(ctx context.Context, conn *sql.Conn, _ linkState) error {
+		return exec(ctx, conn, resetReplicaSQL)
+	})
+}
+
+// replaceLink runs f once the relay log is executed and both threads are stopped.
+func (s *Server) replaceLink(ctx context.Context, op string, f func(context.Context, *sql.Conn, linkState) error) error {
+	var before linkState
+	err := s.read(ctx, op, s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) (err error) {
+		before, err = linkOf(ctx, conn)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	return s.change(ctx, "forget source", 2*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
-		if err := stopDrained(ctx, conn, stopped); err != nil {
+	halt := before.receives() && before.applies
+	if halt {
+		if err := s.haltApplier(ctx, op); err != nil {
+			return s.resume(ctx, before, err)
+		}
+	}
+	return s.resume(ctx, before, s.change(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
+		if err := stopDrained(ctx, conn, halt); err != nil {
 			return err
 		}
-		return exec(ctx, conn, resetReplicaSQL)
-	})
+		return f(ctx, conn, before)
+	}))
 }
 
 // DropRelayLog implements promote.Server.
@@ -181,32 +172,18 @@ func (s *Server) DropRelayLog(ctx context.Context) error {
 	})
 }
 
-// haltApplier stops the applier of a link that receives, and says whether it did.
+// haltApplier stops the applier of a link that receives.
 //
 // It goes before the receiver: that may stop in the middle of a transaction, and
 // an applier that is in the middle of that one waits a minute for its rest. One
 // that does not stop at once is held up by half a transaction of an earlier
-// connection, and is ended: see endHalf for why that is safe.
-func (s *Server) haltApplier(ctx context.Context, op string) (stopped bool, err error) {
-	err = s.read(ctx, op, s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) error {
-		var receiver, applier, ignored string
-		if err := conn.QueryRowContext(ctx, receiverStateSQL).Scan(&receiver); err != nil {
-			return err
-		}
-		if err := conn.QueryRowContext(ctx, applierSQL).Scan(&applier, &ignored, &ignored); err != nil && !errors.Is(err, sql.ErrNoRows) {
-			return err
-		}
-		stopped = receiver != string(topology.Off) && applier == string(topology.On)
-		return nil
-	})
-	if err != nil || !stopped {
-		return stopped, err
-	}
-	err = s.change(ctx, op, s.cfg.Timeout/2, func(ctx context.Context, conn *sql.Conn) error { return exec(ctx, conn, stopApplierSQL) })
+// connection, and is ended: see killPartialTransaction for why that is safe.
+func (s *Server) haltApplier(ctx context.Context, op string) error {
+	err := s.change(ctx, op, s.cfg.Timeout/2, func(ctx context.Context, conn *sql.Conn) error { return exec(ctx, conn, stopApplierSQL) })
 	if err == nil || ctx.Err() != nil || !errors.Is(err, promote.ErrUnreachable) {
-		return true, err
+		return err
 	}
-	return true, s.change(ctx, op, s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
+	return s.change(ctx, op, s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
 		return endApplier(ctx, conn, coordinatorSQL)
 	})
 }
@@ -338,7 +315,7 @@ func (s *Server) KillOlderSessions(ctx context.Context) error {
 				return err
 			}
 			if len(others) == 0 {
-				s.query.survey.prepare(ctx) // or a failover would wait for it
+				s.query.survey.prepare() // or a failover would wait for it
 				var closed bool
 				if err := conn.QueryRowContext(ctx, closedSQL).Scan(&closed); err != nil {
 					return err

@@ -24,20 +24,12 @@ type sessions struct {
 	own map[uint64]bool
 }
 
-// newSessions makes single sessions, and has no pool.
-func newSessions(cfg Config) (*sessions, error) {
+func openSessions(cfg Config, most int) (*sessions, error) {
 	connector, err := mysqldriver.NewConnector(cfg.driverConfig())
 	if err != nil {
 		return nil, fmt.Errorf("server %s: %w", cfg.Addr, err)
 	}
-	return &sessions{connector: connector, admit: cfg.Admit, own: map[uint64]bool{}}, nil
-}
-
-func openSessions(cfg Config, most int) (*sessions, error) {
-	p, err := newSessions(cfg)
-	if err != nil {
-		return nil, err
-	}
+	p := &sessions{connector: connector, admit: cfg.Admit, own: map[uint64]bool{}}
 	p.db = sql.OpenDB(p)
 	p.db.SetMaxOpenConns(most)
 	p.db.SetMaxIdleConns(most)
@@ -92,21 +84,6 @@ func (p *sessions) owns(id uint64) bool {
 	defer p.mu.Unlock()
 	return p.own[id]
 }
-
-// rareSessions makes a session now and then, and keeps nothing in between. It implements driver.Connector.
-type rareSessions struct{ cfg *Config }
-
-// Connect implements driver.Connector.
-func (r rareSessions) Connect(ctx context.Context) (driver.Conn, error) {
-	p, err := newSessions(*r.cfg)
-	if err != nil {
-		return nil, err
-	}
-	return p.Connect(ctx)
-}
-
-// Driver implements driver.Connector.
-func (rareSessions) Driver() driver.Driver { return mysqldriver.MySQLDriver{} }
 
 var errDriver = errors.New("the MySQL driver's connection lacks a method")
 

@@ -13,8 +13,9 @@ const (
 	// waits for its acknowledgement holds the lock that the look-up needs. Any version.
 	homeSQL = `USE performance_schema`
 
-	// factsSQL reads nearly everything of topology.Facts in one round trip, the settings,
-	// the latest clone and the filters by the expressions that are put in. GTID sets come from the system variables, since performance_schema cuts values at 1,024
+	// factsSQL reads nearly everything of topology.Facts in one round trip, the settings and the latest clone by the expressions
+	// that are put in. Nothing in it waits while a client changes accounts.
+	// GTID sets come from the system variables, since performance_schema cuts values at 1,024
 	// characters. Timestamps are compared with the server's own clock in the
 	// session's time zone, which is UTC, so that daylight saving does not show as
 	// silence. A link that was never heard since the server started has zero
@@ -27,21 +28,22 @@ const (
  @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged,
  %s,
  (SELECT JSON_OBJECTAGG(LOWER(VARIABLE_NAME), VARIABLE_VALUE) FROM performance_schema.global_status
-   WHERE VARIABLE_NAME IN ('Rpl_semi_sync_source_status', 'Rpl_semi_sync_source_clients', 'Rpl_semi_sync_source_wait_sessions', 'Uptime')),
+   WHERE VARIABLE_NAME IN ('Rpl_semi_sync_source_status', 'Rpl_semi_sync_source_clients', 'Rpl_semi_sync_source_wait_sessions', 'Uptime',
+    'Threads_connected')), @@GLOBAL.max_connections,
  c.HOST, c.PORT, s.SOURCE_UUID, s.SERVICE_STATE, a.SERVICE_STATE,
  LEAST(TIMESTAMPDIFF(MICROSECOND, NULLIF(s.LAST_HEARTBEAT_TIMESTAMP, 0), NOW(6)), 9e15),
  LEAST(TIMESTAMPDIFF(MICROSECOND, NULLIF(GREATEST(s.LAST_QUEUED_TRANSACTION_END_QUEUE_TIMESTAMP, s.QUEUEING_TRANSACTION_START_QUEUE_TIMESTAMP), 0), NOW(6)), 9e15),
  CONCAT_WS('/', s.COUNT_RECEIVED_HEARTBEATS, s.LAST_QUEUED_TRANSACTION_END_QUEUE_TIMESTAMP, s.QUEUEING_TRANSACTION_START_QUEUE_TIMESTAMP),
  s.RECEIVED_TRANSACTION_SET, c.AUTO_POSITION = '1', c.HEARTBEAT_INTERVAL,
- s.LAST_ERROR_NUMBER, s.LAST_ERROR_MESSAGE,
+ ` + linkTLSColumns + `, s.LAST_ERROR_NUMBER, s.LAST_ERROR_MESSAGE,
  COALESCE(w.LAST_ERROR_NUMBER, o.LAST_ERROR_NUMBER), COALESCE(w.LAST_ERROR_MESSAGE, o.LAST_ERROR_MESSAGE),
- (SELECT COUNT(*) FROM performance_schema.threads WHERE TYPE = 'FOREGROUND' AND PROCESSLIST_STATE = 'waiting for handler commit' AND PROCESSLIST_TIME >= 5),
+ threads.hanging,
  COALESCE((` + aclHolderSQL + `), ''), COALESCE((` + readLockSQL + `), ''),
  d.DESIRED_DELAY,
  TIMESTAMPDIFF(MICROSECOND, COALESCE((SELECT MIN(NULLIF(APPLYING_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP, 0)) FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = ''),
   NULLIF(o.PROCESSING_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP, 0)), NULLIF(s.LAST_QUEUED_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP, 0)),
- %s, %s
-FROM (SELECT 1) one
+ %s, threads.dumps, ` + filtersSQL + `
+FROM (` + threadsSQL + `) threads
 LEFT JOIN performance_schema.replication_connection_configuration c ON c.CHANNEL_NAME = ''
 LEFT JOIN performance_schema.replication_connection_status s ON s.CHANNEL_NAME = ''
 LEFT JOIN performance_schema.replication_applier_status a ON a.CHANNEL_NAME = ''
@@ -49,6 +51,22 @@ LEFT JOIN performance_schema.replication_applier_configuration d ON d.CHANNEL_NA
 LEFT JOIN performance_schema.replication_applier_status_by_coordinator o ON o.CHANNEL_NAME = ''
 LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.replication_applier_status_by_worker
    WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0 LIMIT 1) w ON TRUE`
+
+	// threadsSQL goes through the sessions once, for hanging commits and for dump threads; see dumpThread. 8.0.
+	threadsSQL = `SELECT SUM(NOT ` + dumps + `) hanging,
+ JSON_ARRAYAGG(IF(` + dumps + `, JSON_OBJECT('id', t.PROCESSLIST_ID, 'host', t.PROCESSLIST_HOST, 'set',
+  (SELECT JSON_OBJECTAGG(LOWER(v.VARIABLE_NAME), CONVERT(LEFT(v.VARIABLE_VALUE, 36) USING latin1))
+   FROM performance_schema.user_variables_by_thread v WHERE v.THREAD_ID = t.THREAD_ID AND LOWER(v.VARIABLE_NAME) IN
+    ('replica_uuid', 'slave_uuid', 'rpl_semi_sync_replica', 'rpl_semi_sync_slave', 'failoverd_reader'))), NULL)) dumps
+ FROM performance_schema.threads t
+ WHERE ` + dumps + ` OR t.TYPE = 'FOREGROUND' AND t.PROCESSLIST_STATE = 'waiting for handler commit' AND t.PROCESSLIST_TIME >= 5`
+	dumps = `(COALESCE(t.PROCESSLIST_COMMAND, '') IN ('Binlog Dump', 'Binlog Dump GTID'))`
+
+	// ownReaderSQL marks a session with which failoverd reads the binary log. Any version.
+	ownReaderSQL = `SET @failoverd_reader = 1`
+
+	// linkTLSColumns are the fields of topology.LinkTLS. 8.0.
+	linkTLSColumns = `c.SSL_ALLOWED = 'YES', c.SSL_VERIFY_SERVER_CERTIFICATE = 'YES', c.SSL_CA_FILE, c.SSL_CERTIFICATE, c.SSL_KEY`
 
 	// positionSQL touches no table. 5.7.
 	positionSQL = `SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed`
@@ -80,11 +98,12 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
    WHERE VARIABLE_NAME IN (%s))`
 
 	// filtersSQL are the replication filters of the link and of those that are made later,
-	// and the other channels. 8.0. Privilege: SELECT on the tables.
-	filtersSQL = `(SELECT JSON_OBJECT('filters', (SELECT JSON_ARRAYAGG(f) FROM (
-   SELECT CONCAT(FILTER_NAME, '=', FILTER_RULE) f FROM performance_schema.replication_applier_global_filters WHERE FILTER_RULE <> '' UNION
-   SELECT CONCAT(FILTER_NAME, '=', FILTER_RULE) FROM performance_schema.replication_applier_filters WHERE FILTER_RULE <> '' AND CHANNEL_NAME = '') a),
-  'channels', (SELECT JSON_ARRAYAGG(CHANNEL_NAME) FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME <> '')))`
+	// and the other channels with what they received. 8.0. Privilege: SELECT on the tables.
+	filtersSQL = `(` + filterRules + `replication_applier_global_filters WHERE FILTER_RULE <> ''),
+ (` + filterRules + `replication_applier_filters WHERE FILTER_RULE <> '' AND CHANNEL_NAME = ''),
+ (SELECT JSON_OBJECTAGG(CHANNEL_NAME, RECEIVED_TRANSACTION_SET) FROM performance_schema.replication_connection_status
+   WHERE CHANNEL_NAME <> '')`
+	filterRules = `SELECT JSON_ARRAYAGG(CONCAT(LOWER(FILTER_NAME), ' = ', FILTER_RULE)) FROM performance_schema.`
 
 	// logStatusSQL shows which databases the binary log is limited to. It waits for a
 	// commit that cannot be written. 8.2, before that oldLogStatusSQL. Privilege: REPLICATION CLIENT.
@@ -97,6 +116,20 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
 	foreignTablesSQL = `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME, ' (', ENGINE, ')') FROM information_schema.TABLES
  WHERE ENGINE NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', 'FEDERATED', 'MRG_MYISAM', 'PERFORMANCE_SCHEMA')
  AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND TABLE_ROWS > 0 LIMIT 5`
+
+	// databasesSQL are the first databases that people made and that have tables. An account that sees no tables, not even MySQL's
+	// own, gets the empty ones too. 8.0. Privilege: any global one; for tables REFERENCES.
+	databasesSQL = `SELECT s.SCHEMA_NAME FROM information_schema.SCHEMATA s
+ WHERE s.SCHEMA_NAME NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'failoverd')
+ AND ((SELECT 1 FROM information_schema.TABLES t WHERE t.TABLE_SCHEMA = s.SCHEMA_NAME LIMIT 1)
+  OR NOT EXISTS (SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'mysql' AND TABLE_NAME = 'db')) LIMIT 5`
+
+	// otherLoginsSQL says whether replicas may log in as a user in a way that this session cannot try: from other hosts, or with a
+	// certificate. 8.0. Privilege: SELECT on the columns; needsCertificateSQL needs it on the whole table.
+	otherLoginsSQL = `SELECT EXISTS (SELECT User FROM mysql.user WHERE User = ?
+  AND NOT CONVERT(SUBSTRING_INDEX(USER(), '@', -1) USING ascii) LIKE Host)
+ OR EXISTS (SELECT 1 FROM performance_schema.replication_connection_configuration WHERE SSL_CERTIFICATE <> '')`
+	needsCertificateSQL = `SELECT COUNT(*) > 0 FROM mysql.user WHERE User = ? AND ssl_type IN ('X509', 'SPECIFIED')`
 
 	// undrainedSQL lists what the relay log holds and the server has not executed.
 	// 8.0. Privilege: SELECT on performance_schema's replication tables.
@@ -157,8 +190,8 @@ WHERE a.CHANNEL_NAME = ''`
 	changeSourceSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?, SOURCE_PASSWORD = ?,
  SOURCE_AUTO_POSITION = 1, SOURCE_HEARTBEAT_PERIOD = 0.5, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 100000000,
  SOURCE_CONNECTION_AUTO_FAILOVER = 0, GET_SOURCE_PUBLIC_KEY = 1%s FOR CHANNEL ''`
-	changeSourceTLS   = `, SOURCE_SSL = 1`
-	changeSourceTLSCA = `, SOURCE_SSL = 1, SOURCE_SSL_CA = ?, SOURCE_SSL_VERIFY_SERVER_CERT = ?`
+	changeSourceTLS   = `, SOURCE_SSL = ?, SOURCE_SSL_VERIFY_SERVER_CERT = ?, SOURCE_SSL_CA = ?, SOURCE_SSL_CERT = ?, SOURCE_SSL_KEY = ?`
+	changeSourceLogin = `, SOURCE_USER = ?, SOURCE_PASSWORD = ?, GET_SOURCE_PUBLIC_KEY = 1`
 
 	// closeSQL closes the server for everybody; it implies read_only. It waits for
 	// running statements and for commits that wait for an acknowledgement, at most
@@ -296,7 +329,12 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
 	// bear the name of the account that started them, and are none: killed, they would stop.
 	// 8.0. Privilege: SELECT on performance_schema.
 	sessionsSQL = `SELECT t.PROCESSLIST_ID FROM performance_schema.threads t WHERE t.PROCESSLIST_USER = SUBSTRING_INDEX(CURRENT_USER(), '@', 1)
- AND t.PROCESSLIST_ID IS NOT NULL AND NOT ` + applies + ` AND COALESCE(t.PROCESSLIST_STATE, '') NOT LIKE 'clone (%'`
+ AND t.PROCESSLIST_ID IS NOT NULL AND NOT ` + applies + ` AND COALESCE(t.PROCESSLIST_STATE, '') NOT LIKE 'clone (%'
+ AND NOT EXISTS (SELECT 1 FROM performance_schema.session_connect_attrs a
+  WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = '` + readsOnly + `')`
+
+	// readsOnly is the connection attribute of sessions that change nothing, so that a new leader need not end them.
+	readsOnly = "failoverd_reads_only"
 
 	// killSQL ends one session; of one's own account no privilege is needed. Any version.
 	killSQL = `KILL CONNECTION %d`
@@ -327,11 +365,13 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
 	// throws it away. 8.0.23. Privilege: REPLICATION_SLAVE_ADMIN.
 	heartbeatPeriodSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD = 0.5 FOR CHANNEL ''`
 
-	// slowHeartbeatSQL says whether heartbeatPeriodSQL is wanted and harmless.
-	// 8.0. Privilege: SELECT on performance_schema's replication tables.
-	slowHeartbeatSQL = `SELECT COALESCE((SELECT c.HEARTBEAT_INTERVAL <> 0.5 AND s.SERVICE_STATE = 'OFF' AND a.SERVICE_STATE = 'ON'
+	// correctLinkSQL is heartbeatPeriodSQL with further options.
+	correctLinkSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD = 0.5%s FOR CHANNEL ''`
+
+	// linkSQL reads a linkState. 8.0. Privilege: SELECT on performance_schema's replication tables.
+	linkSQL = `SELECT s.SERVICE_STATE, a.SERVICE_STATE = 'ON', c.HEARTBEAT_INTERVAL <> 0.5, s.LAST_ERROR_NUMBER, ` + linkTLSColumns + `
  FROM performance_schema.replication_connection_configuration c JOIN performance_schema.replication_connection_status s USING (CHANNEL_NAME)
- JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME) WHERE CHANNEL_NAME = ''), FALSE)`
+ JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME) WHERE CHANNEL_NAME = ''`
 
 	// halfOpenSQL lifts super_read_only, under which CLONE and INSTALL PLUGIN are refused
 	// (error 1290), and keeps ordinary accounts out. 5.7. Privilege: SYSTEM_VARIABLES_ADMIN.
@@ -401,7 +441,7 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
 FROM performance_schema.variables_info i
 JOIN performance_schema.global_variables v ON v.VARIABLE_NAME = i.VARIABLE_NAME
 LEFT JOIN performance_schema.persisted_variables p ON p.VARIABLE_NAME = i.VARIABLE_NAME
-WHERE i.VARIABLE_NAME IN ('super_read_only', 'rpl_semi_sync_replica_enabled', 'relay_log_recovery')`
+WHERE i.VARIABLE_NAME IN ('read_only', 'super_read_only', 'rpl_semi_sync_replica_enabled', 'relay_log_recovery')`
 
 	// marksSQL looks for the rows that deploy/mysqld-stop.conf and mysqld-rewind.conf leave in a
 	// running server. Any version. Privilege: SELECT on performance_schema.

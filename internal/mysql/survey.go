@@ -3,227 +3,157 @@ package mysql
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// surveyEvery is how long a survey is good for while the server runs on.
-const surveyEvery = 5 * time.Minute
+const (
+	// surveyEvery is the time between two surveys of a server, unless surveySpacing makes it longer.
+	surveyEvery = 10 * time.Second
+	// surveySpacing is the time between two repeated surveys of this process: 250 servers get theirs every 10 s, 4,000 every 160 s.
+	surveySpacing = 40 * time.Millisecond
+	// surveyRetry is the time between two tries while a server is unsurveyed.
+	surveyRetry = time.Second
+	// surveyRarely is the longest time between two readings of what is expensive or seldom matters.
+	surveyRarely = 5 * time.Minute
+	// surveyPatience is how long looks wait for the first survey of a server that started.
+	surveyPatience = 300 * time.Millisecond
+)
 
-// survey is what a server tells only at a price: the names of tables cost a walk
-// through its dictionary, the filters of its binary log the lock that a commit holds
-// when the disk is full, which no KILL ends. So it is asked on a session of its own,
-// one at a time, and every look has what the latest one found.
+// survey reads what a look cannot: logins cost a handshake, table names a walk through the dictionary. Persisted variables wait while
+// a client changes accounts, and the filters of the binary log while the disk is full, where no KILL helps. So surveys run on sessions
+// of their own, one at a time, and every look has what the latest one found.
 type survey struct {
-	sessions driver.Connector
+	cfg     *Config // nil for a caller that looks once
+	running sync.WaitGroup
 
-	mu     sync.Mutex
-	found  surveyed
-	asked  time.Time
-	begun  time.Time         // the first of all
-	uptime topology.Duration // of the server when it was asked
-	done   chan struct{}     // closed when the one that is under way ends; nil before the first
-	cancel context.CancelFunc
-}
-
-// surveyed is what one survey found.
-type surveyed struct {
-	unlogged      []string // binlog_do_db and binlog_ignore_db
-	unloggedKnown bool     // the account may ask for them
-	foreignTables []string
-	refused       string // why the account was not let in
+	mu      sync.Mutex
+	found   surveyed
+	due     time.Time
+	cancel  context.CancelFunc // nil unless one is under way
+	ready   chan struct{}      // closed when the first since the server's start has something to tell; nil before it began
+	begun   time.Time          // of that one
+	aliveAt time.Time          // the process that was surveyed ran at or after this moment
+	uptime  time.Duration
 }
 
 // prepare has the first survey begin, so that no look waits for it later.
-func (s *survey) prepare(ctx context.Context) {
+func (s *survey) prepare() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.done == nil {
-		s.begin(ctx, 0)
+	if s.ready == nil {
+		s.aliveAt = time.Now()
+		s.begin(surveyEvery)
 	}
 }
 
-// at returns the latest findings. While the first survey is young, its callers wait for it.
-func (s *survey) at(ctx context.Context, uptime topology.Duration) surveyed {
-	if s.sessions == nil {
-		return surveyed{}
+// complete adds the latest findings to the facts of a look that was sent at the given time, and begins a survey when one is due.
+func (s *survey) complete(ctx context.Context, f *topology.Facts, sent time.Time, every time.Duration) {
+	if s.cfg == nil {
+		return
 	}
 	s.mu.Lock()
-	if restarted := uptime < s.uptime; s.done == nil || (restarted || time.Since(s.asked) > surveyEvery) && s.over() {
-		if restarted {
-			s.found.unloggedKnown = false
-		}
-		s.begin(ctx, uptime)
+	defer s.mu.Unlock()
+	if restarted(s.uptime, f.Uptime.Std(), time.Since(s.aliveAt)) {
+		s.abandon()
+		s.found.complete, s.found.tablesDue, s.found.probeDue, s.due, s.ready = false, time.Time{}, time.Time{}, time.Time{}, nil
 	}
-	if s.uptime == 0 {
-		s.uptime = uptime
+	s.aliveAt, s.uptime = sent, f.Uptime.Std()
+	// A login would wait, or take the connection that a rescue needs.
+	blocked := f.LoginsHeldBy != "" || f.ConnectionsFull && f.Source.Waiting > 0
+	if s.cancel == nil && !blocked && !sent.Before(s.due) {
+		s.begin(every)
 	}
-	done, patience := s.done, time.Until(s.begun.Add(surveyPatience))
-	s.mu.Unlock()
-	if patience > 0 {
+	if ready, patience := s.ready, time.Until(s.begun.Add(surveyPatience)); ready != nil && patience > 0 {
+		s.mu.Unlock()
 		select {
-		case <-done:
+		case <-ready:
 		case <-time.After(patience):
 		case <-ctx.Done():
 		}
+		s.mu.Lock()
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.found
+	s.found.addTo(f)
 }
 
-// surveyPatience is how long looks wait for the first survey.
-const surveyPatience = 300 * time.Millisecond
-
-func (s *survey) over() bool {
-	select {
-	case <-s.done:
-		return true
-	default:
-		return false
-	}
+// restarted says that a server may have started between two looks that are so far apart. It counts its uptime in whole seconds.
+func restarted(before, now, apart time.Duration) bool {
+	return now-time.Second < apart || now+2*time.Second < before
 }
 
-// begin asks without its caller. The caller holds mu.
-func (s *survey) begin(ctx context.Context, uptime topology.Duration) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	s.cancel = cancel
-	done := make(chan struct{})
-	s.done, s.asked, s.uptime = done, time.Now(), uptime
-	if s.begun.IsZero() {
-		s.begun = s.asked
+// begin surveys without its caller, who holds mu.
+func (s *survey) begin(every time.Duration) {
+	ctx, cancel := context.WithCancel(context.Background())
+	ready := make(chan struct{})
+	if s.cancel = cancel; s.ready == nil {
+		s.ready, s.begun = ready, time.Now()
 	}
-	before := s.found
-	go func() {
-		defer func() {
-			cancel()
+	found := s.found
+	s.running.Go(func() {
+		defer cancel()
+		defer close(ready)
+		unlessAbandoned := func(f func()) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			s.cancel = func() {} // that one keeps the contexts of its caller in memory
-			close(done)
-		}()
-		db := sql.OpenDB(s.sessions)
-		defer db.Close()
-		conn, err := db.Conn(ctx)
-		if err != nil {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			if s.found.refused = ""; contactOf(err) == topology.Denied {
-				s.found.refused = err.Error()
+			if ctx.Err() == nil {
+				f()
 			}
-			return
 		}
-		defer conn.Close()
-		if found, err := surveyOf(ctx, conn, before); err == nil {
-			s.mu.Lock()
-			s.found = found
-			s.mu.Unlock()
-		}
-	}()
+		found.refresh(ctx, *s.cfg, func() { unlessAbandoned(func() { s.found = found }) })
+		unlessAbandoned(func() { s.found, s.cancel, s.due = found, nil, s.next(found, every) })
+	})
+}
+
+// next is when the next survey is due.
+func (s *survey) next(found surveyed, every time.Duration) time.Time {
+	switch {
+	case !found.complete && found.refused == "":
+		return time.Now().Add(surveyRetry)
+	case s.cfg.triesLogins():
+		return surveySlots.take(time.Now().Add(every))
+	}
+	return time.Now().Add(every)
+}
+
+func (s *survey) abandon() {
+	if s.cancel != nil {
+		s.cancel()
+		s.cancel = nil
+	}
 }
 
 // end gives up what is under way and returns when it has ended.
 func (s *survey) end() {
 	s.mu.Lock()
-	done, cancel := s.done, s.cancel
+	s.abandon()
 	s.mu.Unlock()
-	if done != nil {
-		cancel()
-		<-done
-	}
+	s.running.Wait()
 }
 
-// surveyOf asks on a session that may wait. What the account may not see is left out.
-// The filters of the binary log stay as they were before, for only a start changes them.
-func surveyOf(ctx context.Context, conn *sql.Conn, before surveyed) (surveyed, error) {
-	out := surveyed{unlogged: before.unlogged, unloggedKnown: before.unloggedKnown}
-	if !out.unloggedKnown {
-		unlogged, err := unloggedOf(ctx, conn)
-		if err != nil && serverNumber(err) == 0 {
-			return out, err
-		}
-		out.unlogged, out.unloggedKnown = unlogged, err == nil
-	}
-	tables, err := foreignTablesOf(ctx, conn)
-	out.foreignTables = tables
-	return out, err
+// slots hands out moments that are surveySpacing apart, first come, first served.
+type slots struct {
+	mu   sync.Mutex
+	last time.Time
 }
 
-// foreignTablesOf are the tables that a clone would bring empty.
-func foreignTablesOf(ctx context.Context, conn *sql.Conn) ([]string, error) {
-	rows, err := conn.QueryContext(ctx, foreignTablesSQL)
-	if err != nil {
-		return nil, err
+var surveySlots slots
+
+func (s *slots) take(earliest time.Time) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.last = s.last.Add(surveySpacing); s.last.Before(earliest) {
+		s.last = earliest
 	}
-	defer rows.Close()
-	var out []string
-	for rows.Next() {
-		var table string
-		if err := rows.Scan(&table); err != nil {
-			return nil, err
-		}
-		out = append(out, table)
-	}
-	return out, rows.Err()
+	return s.last
 }
 
 // ForeignTables implements promote.Server.
 func (s *Server) ForeignTables(ctx context.Context) (tables []string, err error) {
 	err = s.read(ctx, "look for tables", 2*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
-		tables, err = foreignTablesOf(ctx, conn)
+		tables, err = column(ctx, conn, foreignTablesSQL)
 		return err
 	})
 	return tables, err
-}
-
-// unloggedOf are the databases that the binary log is limited to, or leaves out.
-func unloggedOf(ctx context.Context, conn *sql.Conn) ([]string, error) {
-	rows, err := conn.QueryContext(ctx, logStatusSQL)
-	if serverNumber(err) == errSyntax {
-		rows, err = conn.QueryContext(ctx, oldLogStatusSQL)
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var out []string
-	for rows.Next() {
-		var file, position, only, without, executed string
-		if err := rows.Scan(&file, &position, &only, &without, &executed); err != nil {
-			return nil, err
-		}
-		if only != "" {
-			out = append(out, "binlog_do_db = "+only)
-		}
-		if without != "" {
-			out = append(out, "binlog_ignore_db = "+without)
-		}
-	}
-	return out, rows.Err()
-}
-
-// partial names what keeps transactions, or parts of them, out of a server's data or
-// out of its binary log.
-func partial(settings map[string]string, filters, unlogged []string) []string {
-	var out []string
-	for _, d := range topology.DurableSettings {
-		if !d.Partial {
-			continue
-		}
-		if value, known := settings[d.Name]; known && !d.Met(value) {
-			out = append(out, d.Name+" = "+value)
-		}
-	}
-	for _, f := range filters {
-		name, rule, _ := strings.Cut(f, "=")
-		out = append(out, strings.ToLower(name)+" = "+rule)
-	}
-	out = append(out, unlogged...)
-	slices.Sort(out)
-	return slices.Compact(out)
 }

@@ -34,6 +34,7 @@ func TestFactsTellWhatAServerLeavesOut(t *testing.T) {
 	partial := []string{"binlog_error_action = IGNORE_ERROR", "binlog_ignore_db = logs", "replica_exec_mode = IDEMPOTENT",
 		"replica_skip_errors = 1062", "replicate_ignore_db = logs"}
 	probe := newProbe(t, a.Addr(), credentials.Probe)
+	resurvey(t, probe)
 	for range 2 {
 		facts, err := probe.Look(ctx)
 		require.NoError(t, err)
@@ -46,13 +47,13 @@ func TestFactsTellWhatAServerLeavesOut(t *testing.T) {
 		facts, err := probe.Look(ctx)
 		return err == nil && facts.Uptime > 0
 	}, 10*time.Second, 100*time.Millisecond)
-	facts, err := control(t, a).Look(ctx)
-	require.NoError(t, err)
+	facts := awaitFacts(t, control(t, a), "tables", func(f topology.Facts) bool { return len(f.ForeignTables) > 0 })
+	assert.ElementsMatch(t, facts.ForeignTables, resurvey(t, watcherProbe(t, a, credentials)).ForeignTables)
 	assert.ElementsMatch(t, []string{"shop.old (MyISAM)", "shop.lines (CSV)"}, facts.ForeignTables)
 	assert.Equal(t, partial, facts.Partial)
 
 	findings := Examine(ctx, topology.Server{Name: "a", Host: a.Host, Port: a.Port}, credentials).Findings
-	for name, found := range map[string]string{"filters": "replicate_ignore_db = logs, binlog_ignore_db = logs", "replica-exec-mode": "replica_exec_mode = IDEMPOTENT",
+	for name, found := range map[string]string{"filters": "binlog_ignore_db = logs, replicate_ignore_db = logs", "replica-exec-mode": "replica_exec_mode = IDEMPOTENT",
 		"replica-skip-errors": "replica_skip_errors = 1062", "binlog-error-action": "binlog_error_action = IGNORE_ERROR", "source-delay": "1h0m0s"} {
 		f := finding(t, findings, "a", name)
 		assert.NotEqual(t, OK, f.Level, name)

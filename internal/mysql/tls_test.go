@@ -76,7 +76,7 @@ func TestExpiringAccountsAreTold(t *testing.T) {
 	require.NoError(t, err)
 	everywhere(t, "ALTER USER "+grantee(credentials.Probe)+" PASSWORD EXPIRE")
 	standing.query.survey.mu.Lock()
-	standing.query.survey.asked = time.Time{} // as if five minutes had passed
+	standing.query.survey.due = time.Time{}
 	standing.query.survey.mu.Unlock()
 	var facts *topology.Facts
 	require.Eventually(t, func() bool {

@@ -94,7 +94,11 @@ var statements = []statement{
 	{"SELECT GTID_SUBSET", func(*session, string) *result { return row(1) }},
 	{"SELECT COALESCE((SELECT SERVICE_STATE", func(a *session, _ string) *result { return row(on(a.server.receives)) }},
 	{"SELECT a.SERVICE_STATE", func(a *session, _ string) *result { return row(on(a.server.applies), 0, "") }},
-	{"SELECT COALESCE((SELECT c.HEARTBEAT", func(*session, string) *result { return row(0) }},
+	{"SELECT s.SERVICE_STATE", func(a *session, _ string) *result {
+		return row(on(a.server.receives), flag(a.server.applies), 0, 0, 0, 0, "", "", "")
+	}},
+	{"SELECT s.SCHEMA_NAME", func(*session, string) *result { return row("shop") }},
+	{"XA RECOVER", none},
 	{"SELECT a.DESIRED_DELAY", none},
 	{"SELECT EVENT_SCHEMA", none},
 	{"SELECT CAST(NOW(6)", func(*session, string) *result {
@@ -153,7 +157,7 @@ func (s *Server) follow(query string) {
 }
 
 // facts has the columns of the watchers' look, in its order.
-func (a *session) facts(query string) *result {
+func (a *session) facts(string) *result {
 	s := a.server
 	if a.user == Accounts[0] {
 		Looks.Add(1)
@@ -161,7 +165,7 @@ func (a *session) facts(query string) *result {
 	s.chain.pass()
 	settings := fmt.Sprintf(settings, s.Host, s.Port, on(s.offers), on(s.acks > 0), max(s.acks, 1))
 	status := fmt.Sprintf(status, int(time.Since(s.started).Seconds())+3600, on(s.acks > 0), s.ackers())
-	link := []any{nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil}
+	link := make([]any, 20)
 	if s.source != nil {
 		silence := any(100_000.0) // microseconds
 		if s.source.down || !s.receives {
@@ -171,14 +175,22 @@ func (a *session) facts(query string) *result {
 		if s.receives && s.source.down {
 			io = "CONNECTING"
 		}
-		link = []any{s.source.Host, s.source.Port, s.source.UUID, io, on(s.applies), silence, silence, "", s.set(), 1, 0.5, 0, "", 0, ""}
+		link = []any{s.source.Host, s.source.Port, s.source.UUID, io, on(s.applies), silence, silence, "", s.set(), 1, 0.5,
+			0, 0, "", "", "", 0, "", 0, ""}
 	}
-	columns := append([]any{s.UUID, version, s.id, flag(s.closed), flag(s.closed), flag(s.offline), s.set(), "", settings, status}, link...)
-	var rare any
-	if strings.Contains(query, "'filters'") {
-		rare = `{"filters": null, "channels": null}`
+	columns := append([]any{s.UUID, version, s.id, flag(s.closed), flag(s.closed), flag(s.offline), s.set(), "", settings, status, 151}, link...)
+	return row(append(columns, 0, "", "", 0, 0, nil, s.dumpThreads(), nil, nil, nil)...)
+}
+
+func (s *Server) dumpThreads() string {
+	var threads []string
+	for _, r := range s.chain.Servers {
+		if r.source == s && r.receives && !r.down {
+			threads = append(threads, fmt.Sprintf(`{"id": %d, "host": %q, "set": {"replica_uuid": %q, "rpl_semi_sync_replica": "%d"}}`,
+				r.id, r.Host, r.UUID, flag(r.offers)))
+		}
 	}
-	return row(append(columns, 0, "", "", 0, 0, nil, rare)...)
+	return "[" + strings.Join(threads, ", ") + "]"
 }
 
 // The settings are as they should be.
@@ -191,7 +203,8 @@ const (
 		`"rpl_semi_sync_source_enabled": "%s", "rpl_semi_sync_source_timeout": "1000000000", ` +
 		`"rpl_semi_sync_source_wait_for_replica_count": "%d", "rpl_semi_sync_source_wait_no_replica": "ON", ` +
 		`"rpl_semi_sync_source_wait_point": "AFTER_SYNC", "sync_binlog": "1", "sync_relay_log": "1"}`
-	status = `{"uptime": "%d", "rpl_semi_sync_source_status": "%s", "rpl_semi_sync_source_clients": "%d", "rpl_semi_sync_source_wait_sessions": "0"}`
+	status = `{"uptime": "%d", "threads_connected": "9", ` +
+		`"rpl_semi_sync_source_status": "%s", "rpl_semi_sync_source_clients": "%d", "rpl_semi_sync_source_wait_sessions": "0"}`
 )
 
 func on(yes bool) string {

@@ -1,0 +1,92 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// takeFilters reads the columns of filtersSQL. They are NULL at nearly every server.
+func takeFilters(r *row, f *topology.Facts) error {
+	for range 2 {
+		if text := r.bytes(); len(text) > 0 {
+			var filters []string
+			if err := nameValues(text, &filters); err != nil {
+				return fmt.Errorf("filters: %w", err)
+			}
+			addPartial(f, filters)
+		}
+	}
+	text := r.bytes()
+	if len(text) == 0 {
+		return nil
+	}
+	var received map[string]string
+	if err := nameValues(text, &received); err != nil {
+		return fmt.Errorf("channels: %w", err)
+	}
+	f.Channels = slices.Sorted(maps.Keys(received))
+	for channel, text := range received {
+		set, err := topology.ParseGTIDSet(text)
+		if err != nil {
+			return fmt.Errorf("channel %s: %w", channel, err)
+		}
+		f.Imported = f.Imported.Union(set)
+	}
+	return nil
+}
+
+func addPartial(f *topology.Facts, more []string) {
+	if len(more) > 0 {
+		f.Partial = slices.Concat(f.Partial, more)
+		slices.Sort(f.Partial)
+		f.Partial = slices.Compact(f.Partial)
+	}
+}
+
+// partialSettings are the entries of Facts.Partial that come from variables: those with which a server may be neither master nor donor,
+// although it takes part.
+func partialSettings(values map[string]string) (out []string) {
+	alone := topology.Chain{Servers: []topology.Server{{Seat: topology.Master}}}
+	for _, u := range alone.Fitness(map[string]topology.Facts{"": {Settings: values}}).Unmet("") {
+		if u.Bars.Has(topology.AsMaster) && u.Bars.Has(topology.AsDonor) && !requirement(u.Requirement).Essential {
+			out = append(out, u.Found)
+		}
+	}
+	return out
+}
+
+// requirement is the row of that name.
+func requirement(name string) topology.Requirement {
+	return topology.Requirements[slices.IndexFunc(topology.Requirements, func(r topology.Requirement) bool { return r.Name == name })]
+}
+
+// unloggedOf are the databases that the binary log is limited to, or leaves out.
+func unloggedOf(ctx context.Context, conn *sql.Conn) ([]string, error) {
+	rows, err := conn.QueryContext(ctx, logStatusSQL)
+	if serverNumber(err) == errSyntax {
+		rows, err = conn.QueryContext(ctx, oldLogStatusSQL)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var out []string
+	for rows.Next() {
+		var file, position, only, without, executed string
+		if err := rows.Scan(&file, &position, &only, &without, &executed); err != nil {
+			return nil, err
+		}
+		if only != "" {
+			out = append(out, "binlog_do_db = "+only)
+		}
+		if without != "" {
+			out = append(out, "binlog_ignore_db = "+without)
+		}
+	}
+	return out, rows.Err()
+}

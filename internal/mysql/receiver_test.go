@@ -1,0 +1,80 @@
+package mysql
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/promote/servertest"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+func receiving(f topology.Facts) bool { return f.Link.IO == topology.On && f.Link.SQL == topology.On }
+
+func TestARefusedPasswordIsReplacedAndTheRelayLogStays(t *testing.T) {
+	w, ctx := world(t), t.Context()
+	b := w.B.(*realNode)
+	asRoot(t, b.mysqld, stopApplierSQL, "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 3600", startApplierSQL)
+	require.Equal(t, servertest.Acked, <-w.A.Write("only in the relay log"))
+	asRoot(t, b.mysqld, stopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_PASSWORD = 'old'", startReceiverSQL)
+	refused := func(f topology.Facts) bool { return f.Link.Drift == "its password is refused" }
+	awaitFacts(t, b.server, "drift", refused)
+
+	asRoot(t, b.mysqld, stopReplicaSQL)
+	require.NoError(t, b.server.StartReceiver(ctx))
+	facts := awaitFacts(t, b.server, "nothing is changed while the applier is stopped", refused)
+	assert.EqualValues(t, 1, facts.Link.Received.Count())
+
+	asRoot(t, b.mysqld, startApplierSQL, stopReceiverSQL)
+	require.NoError(t, b.server.StartReceiver(ctx))
+	assert.Empty(t, awaitFacts(t, b.server, "it logs in", receiving).Link.Drift)
+}
+
+func TestLinksGainTLSAndNeverLoseIt(t *testing.T) {
+	w, ctx := world(t), t.Context()
+	a, b := w.A.(*realNode), w.B.(*realNode)
+	var data string
+	require.NoError(t, a.mysqld.DB().QueryRowContext(ctx, "SELECT @@datadir").Scan(&data))
+	verified := topology.LinkTLS{On: true, CA: filepath.Join(data, "ca.pem")}
+	restart := func(r Replication) *topology.Link {
+		r.Account = credentials.Replication.Account
+		s, err := Open(Config{Addr: b.mysqld.Addr(), Account: credentials.Control, Replication: r, Timeout: time.Minute})
+		require.NoError(t, err)
+		defer s.Close()
+		require.NotEmpty(t, awaitFacts(t, s, "before", receiving).Link.Drift)
+		require.NoError(t, s.StopReceiver(ctx))
+		require.NoError(t, s.StartReceiver(ctx))
+		return awaitFacts(t, s, "after", receiving).Link
+	}
+	asRoot(t, b.mysqld, stopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0", startReceiverSQL)
+	assert.Equal(t, topology.LinkTLS{On: true}, restart(Replication{TLS: true}).TLS)
+	assert.NotEmpty(t, restart(Replication{CA: filepath.Join(data, "missing.pem")}).Drift, "it goes on as it was")
+	link := restart(Replication{CA: verified.CA, AnyHost: true})
+	assert.Equal(t, verified, link.TLS)
+	assert.Empty(t, link.Drift)
+
+	require.NoError(t, b.server.Follow(ctx, a.Place(), topology.LinkTLS{On: true}))
+	assert.Equal(t, verified, awaitFacts(t, b.server, "what it had", receiving).Link.TLS)
+	require.NoError(t, b.server.ForgetSource(ctx))
+	verified.Cert, verified.Key = filepath.Join(data, "client-cert.pem"), filepath.Join(data, "client-key.pem")
+	require.NoError(t, b.server.Follow(ctx, a.Place(), verified))
+	assert.Equal(t, verified, awaitFacts(t, b.server, "what it is given", receiving).Link.TLS)
+}
+
+func TestARefusedFollowLeavesTheThreadsAsTheyWere(t *testing.T) {
+	w, ctx := world(t), t.Context()
+	b := w.B.(*realNode)
+	nowhere := w.A.Place()
+	nowhere.Host = strings.Repeat("\n", 3) // refused by the parser
+	require.Error(t, b.server.Follow(ctx, nowhere, topology.LinkTLS{}))
+	awaitFacts(t, b.server, "both run", receiving)
+
+	require.NoError(t, b.server.StopReceiver(ctx))
+	require.Error(t, b.server.Follow(ctx, nowhere, topology.LinkTLS{}))
+	facts := awaitFacts(t, b.server, "the applier runs", func(f topology.Facts) bool { return f.Link.SQL == topology.On })
+	assert.Equal(t, topology.Off, facts.Link.IO, "a revoked acker stays revoked")
+}

@@ -1,0 +1,43 @@
+package mysql
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// dumpThread is one of factsSQL. A replica introduces itself with user variables, whose names changed in 8.0.26.
+type dumpThread struct {
+	Session uint64 `json:"id"`
+	Host    string `json:"host"`
+	Set     struct {
+		UUID        string `json:"replica_uuid"`
+		OldUUID     string `json:"slave_uuid"`
+		SemiSync    string `json:"rpl_semi_sync_replica"`
+		OldSemiSync string `json:"rpl_semi_sync_slave"`
+		Ours        string `json:"failoverd_reader"`
+	} `json:"set"`
+}
+
+// replicasOf reads the dump threads, and leaves out failoverd's readers. A semi-sync client is never left out.
+func replicasOf(text []byte) ([]topology.Replica, error) {
+	var threads []*dumpThread
+	if err := nameValues(text, &threads); err != nil {
+		return nil, fmt.Errorf("dump threads: %w", err)
+	}
+	var out []topology.Replica
+	for _, t := range threads {
+		if t == nil {
+			continue // a hanging commit
+		}
+		flag, _ := strconv.ParseFloat(cmp.Or(t.Set.SemiSync, t.Set.OldSemiSync), 64)
+		if flag != 0 || t.Set.Ours == "" {
+			out = append(out, topology.Replica{UUID: cmp.Or(t.Set.UUID, t.Set.OldUUID), Host: t.Host, Session: t.Session, SemiSync: flag != 0})
+		}
+	}
+	slices.SortFunc(out, func(a, b topology.Replica) int { return cmp.Compare(a.Session, b.Session) })
+	return out, nil
+}

@@ -1,0 +1,117 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// surveyed is what the surveys of one server found.
+type surveyed struct {
+	complete              bool     // unlogged and databases were asked for since the server started
+	unlogged              []string // binlog_do_db and binlog_ignore_db
+	unloggedKnown         bool     // the account may ask for them; else its denial says so
+	databases             []string
+	foreignTables         []string
+	bootsOpen, bootsArmed bool
+	refused               string // why the account of the looks was not let in
+	denied                topology.Denials
+	tablesDue, probeDue   time.Time
+}
+
+func (s *surveyed) addTo(f *topology.Facts) {
+	f.Unsurveyed, f.Databases, f.ForeignTables = !s.complete, s.databases, s.foreignTables
+	f.Refuses, f.Denied = s.refused, s.denied
+	if s.complete { // else they are those of before a restart
+		f.Unlogged, f.BootsOpen, f.BootsArmed = s.unlogged, s.bootsOpen, s.bootsArmed
+		addPartial(f, s.unlogged)
+	}
+}
+
+// refresh is one survey. What it cannot read stays as it was. It calls publish before the part that may take long.
+func (s *surveyed) refresh(ctx context.Context, cfg Config, publish func()) {
+	cfg.Timeout = standByPatience
+	var by *guest // the control account where possible, for the probe account sees no tables
+	if cfg.triesLogins() {
+		as := cfg
+		as.Account = cfg.Control
+		by = visit(ctx, as, examines)
+		defer by.leave()
+		tryControl(ctx, by, &s.denied.Control)
+		tryReplication(ctx, by, cfg.Replication.Account, &s.denied.Replication)
+	}
+	fallback := by == nil || by.err != nil || s.denied.Control != ""
+	if fallback || s.refused != "" || !s.probeDue.IsZero() && time.Now().After(s.probeDue) {
+		own := visit(ctx, cfg, examines)
+		defer own.leave()
+		noteDenial(&s.refused, own.err)
+		if s.probeDue = (time.Time{}); fallback {
+			by = own
+		}
+	}
+	if s.probeDue.IsZero() {
+		s.probeDue = time.Now().Add(surveyRarely)
+	}
+	by.cfg.Timeout = never // a statement that hangs stays at the server: one is enough
+	_ = by.ask(ctx, "survey", func(ctx context.Context, conn *sql.Conn) error {
+		if cfg.triesLogins() {
+			by.session.expect(bootSQL, databasesSQL)
+			if boot, err := bootValuesOf(ctx, conn); err == nil {
+				s.bootsOpen, s.bootsArmed = boot.open(), boot.armed()
+			}
+		}
+		if err := s.readContents(ctx, conn); err != nil || time.Now().Before(s.tablesDue) || fallback && cfg.triesLogins() {
+			return err
+		}
+		publish()
+		return s.readTables(ctx, conn)
+	})
+}
+
+// readContents reads the databases, and once for each start the filters of the binary log.
+func (s *surveyed) readContents(ctx context.Context, conn *sql.Conn) error {
+	databases, err := column(ctx, conn, databasesSQL)
+	if err != nil {
+		return err
+	}
+	s.databases = databases
+	if !s.complete || !s.unloggedKnown {
+		unlogged, err := unloggedOf(ctx, conn)
+		if err != nil && !Denied(err) {
+			return err
+		}
+		s.unlogged, s.unloggedKnown, s.complete = unlogged, err == nil, true
+	}
+	return nil
+}
+
+// readTables rests a thousand times as long as it took, so that a server with very many tables is seldom asked.
+func (s *surveyed) readTables(ctx context.Context, conn *sql.Conn) error {
+	began := time.Now()
+	tables, err := column(ctx, conn, foreignTablesSQL)
+	s.tablesDue = time.Now().Add(min(1000*time.Since(began), surveyRarely))
+	if err == nil {
+		s.foreignTables = tables
+	}
+	return err
+}
+
+// column is the answer to a query for one column of text.
+func column(ctx context.Context, conn *sql.Conn, query string) ([]string, error) {
+	rows, err := conn.QueryContext(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var out []string
+	for rows.Next() {
+		var value string
+		if err := rows.Scan(&value); err != nil {
+			return nil, err
+		}
+		out = append(out, value)
+	}
+	return out, rows.Err()
+}
