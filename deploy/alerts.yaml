@@ -32,7 +32,7 @@ groups:
           description: "Nothing is promoted during an election. The watchers' network, disks or processors are too slow: their logs say why each leadership was lost."
 
       - alert: FailoverdNeedsAPerson
-        expr: failoverd_rule{rule=~"master-dead|master-silent|master-hanging|master-lost-data|master-missing-data|master-dead-no-target|master-dead-far-behind|master-held-down|master-below-high-water|master-disputed|master-closed-by-hand|second-master"} == 1
+        expr: failoverd_rule{rule=~"master-dead|master-silent|master-frozen|master-stuck|master-unfit|master-hanging|master-lost-data|master-missing-data|master-dead-no-target|master-dead-far-behind|master-held-down|master-below-high-water|master-disputed|master-closed-by-hand|second-master"} == 1
         for: 15s
         labels: {severity: critical}
         annotations:
@@ -66,13 +66,38 @@ groups:
           description: "failoverd explain {{ $labels.product }} says why, whom it waits for, and the command that overrides."
 
       - alert: FailoverdCommitsWait
-        expr: failoverd_rule{rule=~"ackers-lost|acker-behind|commits-stalled|commits-hanging"} == 1
+        expr: failoverd_rule{rule=~"ackers-lost|ackers-stuck|clone-blocked|acker-behind|commits-stalled|commits-hanging"} == 1
         for: 15s
         labels: {severity: critical}
         annotations:
           manual: docs/operations.md#verdicts
           summary: "{{ $labels.product }}: commits wait ({{ $labels.rule }})"
           description: "failoverd status {{ $labels.product }} says for which server, or for the master's disk."
+
+      - alert: FailoverdWritesStalled
+        expr: max by (product) (failoverd_writes_stalled or failoverd_rule{rule="writes-stalled"}) == 1
+        labels: {severity: critical}
+        annotations:
+          manual: docs/operations.md#verdicts
+          summary: "{{ $labels.product }}: commits have waited for 10 seconds"
+          description: "failoverd status {{ $labels.product }} names the cause, and the command that lets writes go on."
+
+      - alert: FailoverdUnknownAcker
+        expr: failoverd_rule{rule="unknown-acker"} == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          manual: docs/operations.md#verdicts
+          summary: "{{ $labels.product }}: a replica outside the inventory has semi-sync on"
+          description: "A failover can lose what only it acknowledged. failoverd status {{ $labels.product }} names it, and the SQL that ends this."
+
+      - alert: FailoverdDataDiffers
+        expr: failoverd_server_data_differs == 1 and on (instance) failoverd_leader == 1
+        labels: {severity: critical}
+        annotations:
+          manual: docs/operations.md#verdicts
+          summary: "{{ $labels.product }}: the data of {{ $labels.server }} differs from the master's"
+          description: "failoverd verify {{ $labels.product }} --last names the rows. failoverd rebuild replaces the data."
 
       - alert: FailoverdDurabilityWeak
         expr: failoverd_rule{rule="durability-weak"} == 1
@@ -98,8 +123,8 @@ groups:
         labels: {severity: critical}
         annotations:
           manual: docs/concepts.md#what-failoverd-promises
-          summary: "{{ $labels.product }}: acknowledged writes are on one server only"
-          description: Losing the master now loses writes. Expected for products with durability async.
+          summary: "{{ $labels.product }}: acknowledged writes are not proved to be on two servers"
+          description: "Losing the master now can lose writes. failoverd status {{ $labels.product }} says why. Expected with durability async."
 
       - alert: FailoverdNoFailover
         expr: failoverd_failover_possible == 0 and on (instance) failoverd_leader == 1
@@ -154,7 +179,7 @@ groups:
           summary: "{{ $labels.product }}: a replica's applier stopped with an error"
 
       - alert: FailoverdServerNeedsAPerson
-        expr: failoverd_rule{rule=~"replica-stopped|server-missing|server-quarantined|link-silent|replica-behind|account-refused|facts-missing"} == 1
+        expr: failoverd_rule{rule=~"replica-stopped|server-missing|server-quarantined|link-silent|replica-behind|account-refused|server-unfit|facts-missing|protection-unproved"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -15,10 +15,12 @@ products:
     acks: 1                     # each commit waits for one of them
     writeProbe: 1s              # each watcher commits to failoverd.heartbeat
     hangAfter: 10s              # without a commit of that, the master is given up
+    verifyEvery: 168h           # the data of the servers is compared once a week
     servers:
       - {name: orders-1, host: 10.0.0.41, zone: a, seat: master}
       - {name: orders-2, host: 10.0.1.41, zone: b, seat: candidate}
       - {name: orders-3, host: 10.0.2.41, zone: c, seat: slave}
+      - {name: orders-4, host: 10.9.0.41, zone: far, seat: slave, promote: never}  # neither master nor acker
 
   # A chain of two: when one server is gone, writes wait for it, or after a while the other goes on alone.
   wiki:

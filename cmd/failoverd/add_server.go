@@ -84,6 +84,7 @@ changes nothing when the server is in rotation already.`,
 	f := cmd.Flags()
 	f.StringVar(&seat, "seat", string(topology.Slave), "what it is for: slave or dump")
 	f.StringVar(&a.server.Zone, "zone", "", "its failure `domain`")
+	f.StringVar((*string)(&a.server.Promote), "promote", "", "whether it should become the master: prefer, neutral or never")
 	f.BoolVar(&a.replace, "replace-data", false, "go on although the server holds data of something else")
 	f.StringVar(&a.config, "watcher-config", "/etc/failoverd/watcher.yaml", "a watcher's configuration `file`, with the account that repairs settings")
 	f.StringVar(&a.reason, "reason", "", "why, for the history")

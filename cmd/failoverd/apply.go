@@ -32,9 +32,7 @@ it does. Products that are not in the file stay, unless --prune.
 
   products:
     shop:
-      durability: semi-sync      # or async; this and the next four may be left out
-      deadAfter: 2.5s
-      linkDeadAfter: 2s
+      durability: semi-sync      # or async; this and the next two may be left out
       holdDown: 5m
       probeEvery: 250ms
       servers:

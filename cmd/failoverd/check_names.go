@@ -49,6 +49,8 @@ func readWriter(s api.Status, _ bool) (out []reading, summary string) {
 				why = fmt.Sprintf("%s, the master of %s, does not answer: %s", server.Name, p.Name, server.Contacts)
 			case server.Facts != nil && server.Facts.ReadOnly:
 				why = fmt.Sprintf("%s, the master of %s, is closed for writes", server.Name, p.Name)
+			case p.WritesStalled:
+				why = fmt.Sprintf("commits at %s, the master of %s, wait for an acknowledgement", server.Name, p.Name)
 			default:
 				master = server.Name
 			}

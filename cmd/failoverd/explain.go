@@ -68,6 +68,7 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 	if e.NoFailover != "" && !e.Verdict.Row().AboutMaster {
 		c.say("  ", "no failover would be possible now: "+e.NoFailover)
 	}
+	c.printFitness(e.Fitness)
 	if e.Refill != nil {
 		c.say("  ", e.Refill.Text)
 	}
@@ -92,6 +93,20 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 	if e.Plan != nil {
 		fmt.Fprintln(c.out, "\nthe plan for this verdict:")
 		c.printSteps(*e.Plan)
+	}
+}
+
+func (c *cli) printFitness(f api.Fitness) {
+	if f.ProtectedWhy != "" {
+		c.say("  ", "not protected: "+f.ProtectedWhy)
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.Unmet)) {
+		for _, u := range f.Unmet[name] {
+			c.say("  ", console.Unmet(name, u))
+		}
+	}
+	for _, w := range f.Warnings {
+		c.say("  ", "warning: "+w.Text)
 	}
 }
 

@@ -66,6 +66,7 @@ func (c *cli) beforeAuto(ctx context.Context, client *api.Client, product string
 		toErr.say(product+": ", fmt.Sprintf("in mode auto this is done at once (%s):", e.Plan.Kind))
 		toErr.printSteps(*e.Plan)
 	}
+	toErr.printFitness(e.Fitness)
 	for _, server := range e.Stake {
 		toErr.say(product+": ", "data at stake: "+server)
 	}

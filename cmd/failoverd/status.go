@@ -26,8 +26,8 @@ func (c *cli) statusCommand() *cobra.Command {
 		Short: "One line per product: master, protection, lag, verdict",
 		Long: `One line per product, and a sentence for each that is not well.
 
-PROT says whether every acknowledged write is on two servers, as measured at the
-moment. UP counts the servers that answer, LAG is how many transactions (trx) the
+PROT says whether every acknowledged write is on two servers, as recent facts
+prove it. UP counts the servers that answer, LAG is how many transactions (trx) the
 last of them has still to execute, COPY the age of the newest snapshot in an object store where a
 dump service takes them. The verdict is the name of a rule: "failoverd explain
 PRODUCT" shows why it fits.
@@ -297,9 +297,7 @@ func (c *cli) sayProduct(p api.Product, brake api.Brake) {
 	if text := acksText(p.Policy.Durability, p.Acks, p.Ackers); text != "" && !usualAcks(p) {
 		c.say(p.Name+": ", text)
 	}
-	if !p.Protected && p.ProtectedWhy != "" {
-		c.say(p.Name+": ", "not protected: "+p.ProtectedWhy)
-	}
+	c.sayFitness(p)
 	if p.NoFailover != "" && !p.Verdict.Row().AboutMaster {
 		c.say(p.Name+": ", "no failover would be possible now: "+p.NoFailover)
 	}
@@ -316,6 +314,31 @@ func (c *cli) sayProduct(p api.Product, brake api.Brake) {
 		c.say(p.Name+": ", p.Refill.Text)
 	}
 	c.sayCopies(p)
+}
+
+// sayFitness names what protection lacks, the requirements that servers fail, and the warnings. It repeats no sentence.
+func (c *cli) sayFitness(p api.Product) {
+	said := map[string]bool{p.Verdict.Why: true}
+	for _, v := range p.Also {
+		said[v.Why] = true
+	}
+	switch {
+	case p.Protected || p.ProtectedWhy == "":
+	case said[p.ProtectedWhy]:
+		c.say(p.Name+": ", "not protected: see above")
+	default:
+		c.say(p.Name+": ", "not protected: "+p.ProtectedWhy)
+	}
+	for _, s := range p.Servers {
+		for _, u := range s.Faults() {
+			if text := console.Unmet(s.Name, u); !said[text] {
+				c.say(p.Name+": ", text)
+			}
+		}
+	}
+	for _, w := range p.Warnings {
+		c.say(p.Name+": ", "warning: "+w.Text)
+	}
 }
 
 // standingText says why a server is not in rotation and how it comes back.

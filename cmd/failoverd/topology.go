@@ -137,6 +137,12 @@ func serverRemarks(s api.Server, source string) (string, console.Style) {
 	case s.Standing != topology.In && s.Standing != "":
 		add(console.Bad, "%s: %s", s.Standing, s.Why)
 	}
+	if s.Promote != "" {
+		add(console.Plain, "promote: %s", s.Promote)
+	}
+	for _, u := range s.Faults() {
+		add(console.Warn, "fails %s", u.Requirement)
+	}
 	if !s.Up {
 		add(console.Bad, "%s", s.Contacts)
 		return strings.Join(words, ", "), look

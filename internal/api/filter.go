@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Filter says which products are wanted. The zero Filter wants all.
@@ -58,7 +56,7 @@ func (f Filter) names(name string) bool {
 }
 
 func (f Filter) fits(p Product) bool {
-	return (!f.Attention || p.Verdict.Action != topology.None || p.Open != nil || len(p.Also) > 0) && HasAll(p.Words(), f.Find)
+	return (!f.Attention || p.NeedsAttention()) && HasAll(p.Words(), f.Find)
 }
 
 // Words are what a product is found by.

@@ -27,6 +27,7 @@ func healthOf(s Status) Status {
 	for _, p := range s.Products {
 		one := Product{Name: p.Name, Mode: p.Mode, Epoch: p.Epoch, Policy: topology.Policy{Durability: p.Policy.Durability}, Ackers: []string{}, Acks: p.Acks,
 			Verdict: topology.Verdict{Rule: p.Verdict.Rule, Action: p.Verdict.Action}, Protected: p.Protected, ProtectedWhy: p.ProtectedWhy, NoFailover: p.NoFailover, Servers: []Server{}}
+		one.WritesStalled = p.WritesStalled
 		for _, server := range p.Servers {
 			seen := Server{Server: topology.Server{Name: server.Name, Zone: server.Zone, Seat: server.Seat, Standing: server.Standing}, Contacts: server.Contacts, Up: server.Up, Lag: server.Lag, LagMs: server.LagMs}
 			if server.Facts != nil {

@@ -56,6 +56,11 @@ var (
 	metricEpoch        = gauge("epoch", "The chain's promotion counter.", "product")
 	metricAuto         = gauge("auto", "1 when failoverd may act by itself: mode auto, and not paused.", "product")
 	metricProtected    = gauge("protected", "1 when every acknowledged write is on two servers, as measured.", "product")
+	metricStalled      = gauge("writes_stalled", "1 when commits have waited for an acknowledgement for 10 seconds.", "product")
+	metricWarnings     = gauge("warnings", "Warnings of that kind about the chain's shape; missing when there is none.", "product", "check")
+	metricUnmet        = gauge("requirement_unmet", "1 for each requirement that the server fails.", "product", "server", "requirement")
+	metricDoubted      = gauge("server_data_doubted", "1 while the server may lack rows although it has their GTIDs.", "product", "server")
+	metricDiffers      = gauge("server_data_differs", "1 while the server's data is known to differ from the master's.", "product", "server")
 	metricPossible     = gauge("failover_possible", "1 when a server could be promoted if the master died now.", "product")
 	metricOpen         = gauge("open_plan", "1 while a plan of that kind is open.", "product", "kind")
 	metricRule         = gauge("rule", "1 for the rule that fits the chain, 0 for the others.", "product", "rule")
@@ -119,6 +124,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, p := range status.Products {
 		collectProduct(set, p)
+		collectFitness(set, p)
 		collectCopies(set, p)
 	}
 	m.count(m.backend.State(), func(desc *prometheus.Desc, value float64, labels ...string) {
@@ -153,6 +159,24 @@ func collectProduct(set func(*prometheus.Desc, float64, ...string), p Product) {
 		}
 		if s.Up && s.Facts != nil && s.Facts.Link != nil {
 			set(metricSilence, float64(s.Facts.Link.SilenceMs)/1000, labels...)
+		}
+	}
+}
+
+func collectFitness(set func(*prometheus.Desc, float64, ...string), p Product) {
+	set(metricStalled, one(p.WritesStalled), p.Name)
+	warnings := map[string]float64{}
+	for _, w := range p.Warnings {
+		warnings[w.Check]++
+	}
+	for check, n := range warnings {
+		set(metricWarnings, n, p.Name, check)
+	}
+	for _, s := range p.Servers {
+		set(metricDoubted, one(s.Suspect != nil && !s.Suspect.Differs), p.Name, s.Name)
+		set(metricDiffers, one(s.Suspect != nil && s.Suspect.Differs), p.Name, s.Name)
+		for _, u := range s.Unmet {
+			set(metricUnmet, 1, p.Name, s.Name, u.Requirement)
 		}
 	}
 }

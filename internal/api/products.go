@@ -58,6 +58,8 @@ func (h *handler) explain(ctx context.Context, c *call) (any, error) {
 	if wantsAPerson(e) {
 		e.Override, e.Loss = override(live.Case, "")
 	}
+	assessment := live.Case.Digest()
+	e.Fitness, e.Verdict = fitnessOf(assessment), assessment.Headline(e.Verdict, e.Waiting)
 	if e.Views == nil {
 		e.Views = []topology.View{}
 	}

@@ -205,6 +205,12 @@ func notReader(p *journal.Product, sights *topology.Assessment, s topology.Serve
 	case sights.Missed(s.Name):
 		return fmt.Sprintf("%s does not answer: %s", s.Name, sights.Contacts(s.Name))
 	}
+	if u := sights.Barred(s.Name, topology.AsReader); u != nil {
+		return fmt.Sprintf("%s fails the requirement %s", s.Name, u.Requirement) // everybody may ask, so no table is named
+	}
+	if s.Barred.Has(topology.AsReader) {
+		return s.Name + " failed a requirement for readers when it was last seen"
+	}
 	return ""
 }
 

@@ -14,7 +14,7 @@ func stake(c topology.Case) []string {
 	var out []string
 	for _, s := range c.Chain.Servers {
 		facts, _ := p.Facts(s.Name)
-		if s.Seat == topology.Master {
+		if s.Seat == topology.Master || excluded(p, s.Name) {
 			continue
 		}
 		var has []string
@@ -23,14 +23,18 @@ func stake(c topology.Case) []string {
 		} else if errant := p.Errant(s.Name); !errant.Empty() {
 			has = append(has, fmt.Sprintf("holds %d transactions that master %s does not: %s", errant.Count(), c.Chain.Master(), errant))
 		}
+		fate := becomes(c.Chain, s.Name)
 		if facts != nil && len(facts.Channels) > 0 {
 			has = append(has, "replicates from other sources too (channel "+strings.Join(facts.Channels, ", ")+")")
+			if c.Chain.Policy.Rebuild != topology.RebuildNever {
+				fate = "Its data is replaced only when a person asks for that"
+			}
 		}
 		if facts != nil && len(facts.ForeignTables) > 0 && len(has) > 0 {
 			has = append(has, "has tables that CLONE brings empty ("+strings.Join(facts.ForeignTables, ", ")+")")
 		}
 		if len(has) > 0 {
-			out = append(out, fmt.Sprintf("%s %s. %s", s.Name, strings.Join(has, "; it "), becomes(c.Chain, s.Name)))
+			out = append(out, fmt.Sprintf("%s %s. %s", s.Name, strings.Join(has, "; it "), fate))
 		}
 	}
 	return out

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -76,6 +75,10 @@ type Product struct {
 	// measured, not configured. ProtectedWhy says what is missing.
 	Protected    bool   `json:"protected"`
 	ProtectedWhy string `json:"protectedWhy,omitempty"`
+	// WritesStalled says that commits have waited so long for an acknowledgement that a person is paged.
+	WritesStalled bool `json:"writesStalled,omitempty"`
+	// Warnings are about the chain's shape. They change no verdict.
+	Warnings []topology.Warning `json:"warnings,omitempty"`
 	// NoFailover says why no server could be promoted if the master died now. It is empty when one could.
 	NoFailover string `json:"noFailover,omitempty"`
 	// Versions says which versions of MySQL the chain runs, empty when it is one series.
@@ -96,6 +99,9 @@ type Server struct {
 	// Contacts says in a few words how the watchers see it, Up that some can talk to it.
 	Contacts string `json:"contacts"`
 	Up       bool   `json:"up"`
+	// Unmet are the requirements that it fails. Excluded says that failoverd leaves it alone for one of them.
+	Unmet    []topology.Unmet `json:"unmet,omitempty"`
+	Excluded bool             `json:"excluded,omitempty"`
 	// Source is the name of the server it should replicate from.
 	Source string `json:"source,omitempty"`
 	Acker  bool   `json:"acker"`
@@ -193,12 +199,16 @@ func productOf(live Live, open *promote.Progress) Product {
 	if chain.Paused(live.Case.Now) {
 		p.Pause = chain.Pause
 	}
-	if live.Verdict.Action != topology.None {
-		p.Also = slices.DeleteFunc(assessment.Alerts(), func(v topology.Verdict) bool {
-			return v.Rule == live.Verdict.Rule || v.Server != "" && v.Server == live.Verdict.Server // the verdict says it already
-		})
+	if live.Verdict.Row().Name != "" { // the leader's verdict is that of its last tick, and a step of a plan may take long
+		p.Verdict = assessment.Headline(live.Verdict, live.Waiting)
 	}
-	p.Protected, p.ProtectedWhy = protection(chain, assessment)
+	if p.Verdict.Action != topology.None {
+		p.Also = hiddenAlerts(assessment, p.Verdict)
+	}
+	stalled := func(v topology.Verdict) bool { return v.Rule == topology.RuleWritesStalled }
+	p.WritesStalled = stalled(p.Verdict) || slices.ContainsFunc(p.Also, stalled)
+	p.Protected, p.ProtectedWhy = assessment.Protection()
+	p.Warnings = assessment.Warnings()
 	p.NoFailover, p.Versions = assessment.NoFailover(), chain.MixOf(assessment.Versions())
 	for _, server := range chain.Servers {
 		p.Servers = append(p.Servers, serverOf(chain, assessment, server))
@@ -209,6 +219,8 @@ func productOf(live Live, open *promote.Progress) Product {
 func serverOf(chain topology.Chain, assessment *topology.Assessment, server topology.Server) Server {
 	s := Server{Server: server, Contacts: assessment.Contacts(server.Name), Up: assessment.Up(server.Name),
 		Source: chain.SourceOf(server.Name), Acker: chain.IsAcker(server.Name)}
+	s.Unmet, s.Excluded = assessment.Unmet(server.Name), excluded(assessment, server.Name)
+	s.Up = s.Up || s.Excluded
 	facts, age := assessment.Facts(server.Name)
 	if facts == nil {
 		return s
@@ -234,35 +246,4 @@ func serverOf(chain topology.Chain, assessment *topology.Assessment, server topo
 		s.Lag = &lag
 	}
 	return s
-}
-
-// protection says whether an acknowledged write is on two servers at the moment.
-func protection(chain topology.Chain, assessment *topology.Assessment) (bool, string) {
-	if chain.Policy.Durability != topology.SemiSync {
-		return false, "durability is " + string(chain.Policy.Durability)
-	}
-	master := chain.Master()
-	facts, _ := assessment.Facts(master)
-	switch {
-	case chain.Alone():
-		return false, master + " acknowledges alone, for no other server answered (aloneAfter)"
-	case facts == nil || !assessment.Up(master):
-		return false, "master " + master + " does not answer"
-	case !facts.Source.Enabled || !facts.Source.On:
-		return false, "semi-sync is off on " + master
-	case facts.Source.Clients == 0:
-		return false, "no acker is attached to " + master + ": its commits wait"
-	case facts.Source.Clients < chain.AcksNeeded():
-		return false, fmt.Sprintf("%d of %d needed ackers are attached to %s: its commits wait", facts.Source.Clients, chain.AcksNeeded(), master)
-	}
-	for _, s := range chain.Servers {
-		facts, _ := assessment.Facts(s.Name)
-		if facts == nil || !assessment.Up(s.Name) {
-			continue
-		}
-		if weak := facts.Weakness(chain.IsAcker(s.Name), s.Name == master); len(weak) > 0 {
-			return false, s.Name + ": " + weak[0]
-		}
-	}
-	return true, ""
 }

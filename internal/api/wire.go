@@ -31,6 +31,7 @@ type Explanation struct {
 	// failoverd does not do by itself, and Loss what that may lose.
 	Override string        `json:"override,omitempty"`
 	Loss     *promote.Loss `json:"loss,omitempty"`
+	Fitness
 	// Stake has a sentence for each server whose data could be replaced when failoverd acts.
 	Stake []string `json:"stake,omitempty"`
 	// Refill is about a server that only a copy in an object store can fill, nil when there is none.

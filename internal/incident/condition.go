@@ -55,7 +55,7 @@ func conditions(s *journal.State, seen Seen) []condition {
 		}
 	}
 	if blind := unseen(seen); len(blind) > 0 { // one cause, and one message
-		out = append(out, condition{about: "watchers/" + tooFewViews, kind: Attention, lasts: shortWhile, message: cannotJudge(blind)})
+		out = append(out, condition{about: "watchers/" + string(topology.RuleTooFewViews), kind: Attention, lasts: shortWhile, message: cannotJudge(blind)})
 	}
 	for _, id := range slices.Sorted(maps.Keys(seen.Silent)) {
 		if silent := seen.Silent[id]; silent >= watcherSilent {
@@ -65,14 +65,11 @@ func conditions(s *journal.State, seen Seen) []condition {
 	return out
 }
 
-// tooFewViews is the rule of chains that the watchers cannot judge.
-const tooFewViews = "too-few-views"
-
 // unseen are the products that nobody can judge.
 func unseen(seen Seen) []string {
 	var out []string
 	for name, chain := range seen.Chains {
-		if chain.Verdict.Rule == tooFewViews {
+		if chain.Verdict.Rule == topology.RuleTooFewViews {
 			out = append(out, name)
 		}
 	}
@@ -99,8 +96,8 @@ func ofChain(p journal.Product, seen Chain) []condition {
 		}
 		if needsAPerson(p.Chain, v) && !told[about] {
 			told[about] = true
-			add(Attention, about, shortWhile, attention(name, v))
-			out[len(out)-1].minor = !stopsWrites(v)
+			add(Attention, about, pageDelay(v), attention(name, v))
+			out[len(out)-1].minor = v.Row().Severity == topology.Minor
 		}
 	}
 	if p.Open != nil && seen.Waiting != "" {
@@ -119,17 +116,20 @@ func ofChain(p journal.Product, seen Chain) []condition {
 // too little concern all products at once.
 func needsAPerson(chain topology.Chain, v topology.Verdict) bool {
 	switch {
-	case due(v) || v.Rule == tooFewViews || v.Rule == "server-quarantined" && chain.Policy.Rebuild != topology.RebuildAuto:
+	case due(v) || v.Rule == topology.RuleTooFewViews || v.Rule == topology.RuleServerQuarantined && chain.Policy.Rebuild != topology.RebuildAuto:
 		return false
 	case v.Action == topology.Wait:
-		return ruleOf(v).Do != ""
+		return v.Row().Do != ""
 	}
 	return v.Action == topology.Alert
 }
 
-// stopsWrites says whether a verdict is about the master or its commits. Of the others, somebody may read in the morning.
-func stopsWrites(v topology.Verdict) bool {
-	return v.Row().Severity == topology.Critical
+// pageDelay is how long a verdict must last before people hear of it. Stalled writes have lasted long enough already.
+func pageDelay(v topology.Verdict) time.Duration {
+	if v.Rule == topology.RuleWritesStalled {
+		return 0
+	}
+	return shortWhile
 }
 
 // due says that the master is dead, and that a failover is due or waits for something.
@@ -139,15 +139,5 @@ func due(v topology.Verdict) bool {
 
 // certain says whether a verdict shows how the master is.
 func certain(v topology.Verdict) bool {
-	return ruleOf(v).Name != "" && (v.Action != topology.Wait || due(v))
-}
-
-// ruleOf is the row of the table that made the verdict, empty for a verdict that is none.
-func ruleOf(v topology.Verdict) topology.Rule {
-	for _, rule := range topology.Rules {
-		if rule.Name == v.Rule {
-			return rule
-		}
-	}
-	return topology.Rule{}
+	return v.Row().Name != "" && (v.Action != topology.Wait || due(v))
 }

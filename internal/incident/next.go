@@ -162,7 +162,7 @@ func (f *Follow) over(s *journal.State, i journal.Incident, seen Seen, now time.
 		chain := seen.Chains[i.Product]
 		return seen.At.After(latest(s, i)) && certain(chain.Verdict) && !due(chain.Verdict)
 	case Attention, Copies:
-		if chain := seen.Chains[i.Product]; i.Product != "" && ruleOf(chain.Verdict).Name == "" || seen.At.IsZero() {
+		if chain := seen.Chains[i.Product]; i.Product != "" && chain.Verdict.Row().Name == "" || seen.At.IsZero() {
 			return false
 		}
 	case Watcher:

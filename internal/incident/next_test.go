@@ -57,7 +57,7 @@ func (s *story) do(c journal.Command) {
 
 // see sets the verdict that the leader has from now on.
 func (s *story) see(rule, server string, also ...topology.Verdict) {
-	v := ruleOf(topology.Verdict{Rule: topology.RuleName(rule)})
+	v := topology.Verdict{Rule: topology.RuleName(rule)}.Row()
 	s.seen.Leader, s.seen.Chains = "w1", map[string]Chain{"shop": {Verdict: topology.Verdict{Rule: topology.RuleName(rule), Action: v.Action, Server: server, Why: server + " is as the test says"}, Also: also}}
 }
 
@@ -245,6 +245,12 @@ var stories = []struct {
 		s.see("replica-broken", "db4", topology.Verdict{Rule: "server-missing", Action: topology.Alert, Server: "db3", Why: "db3 does not answer"})
 		s.passes(70 * time.Second)
 	}, []string{"trigger shop/attention/replica-broken/db4", "trigger shop/attention/server-missing/db3"}},
+	{"writes that stall while a plan is open", func(s *story) {
+		s.do(journal.Command{Accept: &promote.Plan{Product: "shop", Kind: promote.Reform, Epoch: 1, Steps: make([]promote.Step, 1)}})
+		s.see("writes-stalled", "db1")
+		s.look()
+		s.see("healthy", "")
+	}, []string{"trigger shop/attention/writes-stalled/db1", "resolve shop/attention/writes-stalled/db1"}},
 	{"a repair", func(s *story) { s.see("replica-astray", "db3"); s.passes(5 * time.Minute) }, nil},
 	{"a plan that waits for a person", func(s *story) {
 		s.accept(promote.Failover, "failoverd", "db1 is refused for 3 of 3 watchers")

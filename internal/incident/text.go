@@ -56,8 +56,8 @@ func skipped(e journal.Entry) journal.Message {
 		Happened: sentence(e.Why) + " " + sentence("The failover is not done: "+strings.TrimPrefix(e.Outcome, "skipped: ")),
 		Does:     "failoverd goes on by itself when the reason is gone.",
 		Do:       fmt.Sprintf("`failoverd explain %s` shows the command that goes on at once.", e.Product)}
-	if do := ruleOf(topology.Verdict{Rule: e.Rule}).Do; do != "" && due(topology.Verdict{Rule: e.Rule}) {
-		m.Do = filled(do, e.Product, "")
+	if row := (topology.Verdict{Rule: e.Rule}).Row(); row.Do != "" && row.BlocksFailover != "" {
+		m.Do = filled(row.Do, e.Product, "")
 	}
 	return m
 }
@@ -86,7 +86,7 @@ func attention(product string, v topology.Verdict) journal.Message {
 	if v.Server != "" {
 		subject += " " + v.Server
 	}
-	rule := ruleOf(v)
+	rule := v.Row()
 	return journal.Message{Subject: subject, Happened: sentence(v.Why) + " " + rule.Why, Do: filled(rule.Do, product, v.Server)}
 }
 
@@ -96,12 +96,12 @@ func planWaits(plan promote.Plan, waiting string) journal.Message {
 }
 
 func cannotJudge(products []string) journal.Message {
-	rule := ruleOf(topology.Verdict{Rule: tooFewViews})
+	rule := topology.Verdict{Rule: topology.RuleTooFewViews}.Row()
 	some := strings.Join(products[:min(len(products), 10)], ", ")
 	if more := len(products) - 10; more > 0 {
 		some += fmt.Sprintf(" and %d more", more)
 	}
-	return journal.Message{Subject: "the watchers need you: " + tooFewViews, Happened: rule.Why + " It is about " + some + ".",
+	return journal.Message{Subject: "the watchers need you: " + string(topology.RuleTooFewViews), Happened: rule.Why + " It is about " + some + ".",
 		Does: "failoverd promotes nothing there until that is over.", Do: rule.Do}
 }
 

@@ -10,6 +10,8 @@
 //	    maxLoss: 1m0s           # with async: what a failover may drop without asking
 //	    aloneAfter: 10s         # a chain of two: its master goes on when the other is gone for so long
 //	    deadAfter: 2.5s
+//	    killAfter: 850ms        # a guard kills a silent master; as deadAfter if only that is written
+//	    verifyEvery: 168h       # the servers' data is compared
 //	    linkDeadAfter: 2s
 //	    holdDown: 5m0s
 //	    probeEvery: 250ms
@@ -21,7 +23,7 @@
 //	      - {name: db3, host: 10.0.0.3, port: 3306, zone: c, seat: slave}
 //	      - {name: db4, host: 10.0.0.4, port: 3306, zone: c, seat: dump}
 //
-// port is 3306 when it is left out, and zone may be.
+// port is 3306 when it is left out, and zone may be. A server may have promote: prefer, neutral or never.
 package inventory
 
 import (
@@ -57,6 +59,8 @@ type product struct {
 	AloneAfter    string            `yaml:"aloneAfter"`
 	DeadAfter     string            `yaml:"deadAfter"`
 	LinkDeadAfter string            `yaml:"linkDeadAfter"`
+	KillAfter     string            `yaml:"killAfter"`
+	VerifyEvery   string            `yaml:"verifyEvery"`
 	HoldDown      string            `yaml:"holdDown"`
 	ProbeEvery    string            `yaml:"probeEvery"`
 	WriteProbe    string            `yaml:"writeProbe"`
@@ -89,6 +93,8 @@ func (p product) chain(name string) (topology.Chain, *misfit) {
 		{"aloneAfter", p.AloneAfter, &chain.Policy.AloneAfter},
 		{"deadAfter", p.DeadAfter, &chain.Policy.DeadAfter},
 		{"linkDeadAfter", p.LinkDeadAfter, &chain.Policy.LinkDeadAfter},
+		{"killAfter", p.KillAfter, &chain.Policy.KillAfter},
+		{"verifyEvery", p.VerifyEvery, &chain.Policy.VerifyEvery},
 		{"holdDown", p.HoldDown, &chain.Policy.HoldDown},
 		{"probeEvery", p.ProbeEvery, &chain.Policy.ProbeEvery},
 		{"writeProbe", p.WriteProbe, &chain.Policy.WriteProbe},
@@ -101,12 +107,24 @@ func (p product) chain(name string) (topology.Chain, *misfit) {
 			return chain, &misfit{placeOfProduct(name) + "." + field.name, fmt.Sprintf("product %s: %s: %v", name, field.name, err)}
 		}
 	}
+	// A timeout that a person wrote wins over the early kill. The policy alone cannot tell one that equals its default.
+	if (p.DeadAfter != "" || p.LinkDeadAfter != "") && chain.Policy.KillAfter == 0 && usualTimeouts(chain.Policy) {
+		chain.Policy.KillAfter = chain.Policy.DeadAfter
+	}
 	for i := range chain.Servers {
+		if chain.Servers[i].Promote == topology.PromoteNeutral {
+			chain.Servers[i].Promote = ""
+		}
 		if chain.Servers[i].Port == 0 {
 			chain.Servers[i].Port = defaultPort
 		}
 	}
 	return chain, check(chain)
+}
+
+func usualTimeouts(p topology.Policy) bool {
+	usual := topology.DefaultPolicy()
+	return p.DeadAfter == usual.DeadAfter && p.LinkDeadAfter == usual.LinkDeadAfter
 }
 
 func placeOfProduct(name string) string { return fmt.Sprintf("$.products.'%s'", name) }

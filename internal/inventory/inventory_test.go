@@ -41,14 +41,16 @@ func TestWhatIsPrintedIsWhatWasRead(t *testing.T) {
     maxLoss: 10m0s
     deadAfter: 4s
     linkDeadAfter: 3s
+    killAfter: 1s
     holdDown: 1m0s
     probeEvery: 500ms
     writeProbe: 1s
     hangAfter: 5s
+    verifyEvery: 24h0m0s
     servers:
       - {name: "on", host: 10.0.0.1, port: 3306, seat: master}
       - {name: "2", host: 10.0.0.2, port: 3306, seat: candidate}
-      - {name: c, host: 10.0.0.3, port: 3306, seat: slave}
+      - {name: c, host: 10.0.0.3, port: 3306, seat: slave, promote: never}
 `, `products:
   two:
     aloneAfter: 10s
@@ -177,4 +179,31 @@ func TestDiffShowsWholeProductsThatDiffer(t *testing.T) {
 	added := Diff(nil, before)
 	assert.Equal(t, 6, strings.Count(added, "+ "))
 	assert.Equal(t, strings.ReplaceAll(added, "+ ", "- "), Diff(before, nil))
+}
+
+func TestAWrittenDeadAfterWinsOverTheEarlyKill(t *testing.T) {
+	for keys, killAfter := range map[string]time.Duration{
+		"":                                   0,
+		"deadAfter: 2.5s":                    2500 * time.Millisecond,
+		"linkDeadAfter: 2s":                  2500 * time.Millisecond,
+		"killAfter: 2.5s":                    2500 * time.Millisecond,
+		"deadAfter: 30s":                     0, // the policy tells by itself
+		"deadAfter: 2.5s\n    killAfter: 1s": time.Second,
+	} {
+		chains, err := Parse("x", []byte(strings.Replace(shop, "servers:", keys+"\n    servers:", 1)))
+		require.NoError(t, err, keys)
+		assert.Equal(t, killAfter, chains[0].Policy.KillAfter.Std(), keys)
+		again, err := Parse("x", []byte(Print(chains)))
+		require.NoError(t, err, keys)
+		assert.Equal(t, chains, again, keys)
+		assert.Equal(t, keys == "", Print(chains) == shop, "%s shows in a diff", keys)
+	}
+}
+
+func TestPromoteIsOneOfThreeWords(t *testing.T) {
+	chains, err := Parse("x", []byte(strings.Replace(shop, "slave}", "slave, promote: neutral}", 1)))
+	require.NoError(t, err)
+	assert.Equal(t, shop, Print(chains))
+	_, err = Parse("x", []byte(strings.Replace(shop, "slave}", "slave, promote: no}", 1)))
+	assert.ErrorContains(t, err, `x:6: product shop: server db3: promote "no" is not prefer, neutral or never`)
 }

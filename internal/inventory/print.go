@@ -51,6 +51,9 @@ func printChain(b *strings.Builder, chain topology.Chain) {
 	if p.Rebuild != "" && p.Rebuild != d.Rebuild {
 		fmt.Fprintf(b, "    rebuild: %s\n", scalar(string(p.Rebuild)))
 	}
+	if usualTimeouts(p) && p.KillAfter == p.DeadAfter { // Parse makes this of a written deadAfter: print that, and no killAfter
+		d.DeadAfter, d.KillAfter = 0, p.KillAfter
+	}
 	for _, field := range []struct {
 		name      string
 		is, usual topology.Duration
@@ -59,10 +62,12 @@ func printChain(b *strings.Builder, chain topology.Chain) {
 		{"aloneAfter", p.AloneAfter, d.AloneAfter},
 		{"deadAfter", p.DeadAfter, d.DeadAfter},
 		{"linkDeadAfter", p.LinkDeadAfter, d.LinkDeadAfter},
+		{"killAfter", p.KillAfter, d.KillAfter},
 		{"holdDown", p.HoldDown, d.HoldDown},
 		{"probeEvery", p.ProbeEvery, d.ProbeEvery},
 		{"writeProbe", p.WriteProbe, d.WriteProbe},
 		{"hangAfter", p.HangAfter, d.HangAfter},
+		{"verifyEvery", p.VerifyEvery, d.VerifyEvery},
 	} {
 		if field.is != field.usual {
 			fmt.Fprintf(b, "    %s: %s\n", field.name, field.is)
@@ -74,7 +79,12 @@ func printChain(b *strings.Builder, chain topology.Chain) {
 		if s.Zone != "" {
 			zone = ", zone: " + scalar(s.Zone)
 		}
-		fmt.Fprintf(b, "      - {name: %s, host: %s, port: %d%s, seat: %s}\n", scalar(s.Name), scalar(s.Host), s.Port, zone, scalar(string(s.Seat)))
+		promote := ""
+		if s.Promote != "" {
+			promote = ", promote: " + scalar(string(s.Promote))
+		}
+		fmt.Fprintf(b, "      - {name: %s, host: %s, port: %d%s, seat: %s%s}\n",
+			scalar(s.Name), scalar(s.Host), s.Port, zone, scalar(string(s.Seat)), promote)
 	}
 }
 

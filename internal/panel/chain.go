@@ -124,6 +124,8 @@ func stateOf(s api.Server) serverState {
 	switch {
 	case !s.Up:
 		return serverState{"down", "does not answer", s.Contacts}
+	case s.Excluded:
+		return serverState{"away", "cannot take part", ""}
 	case s.Standing == topology.Maintenance:
 		return serverState{"away", "in maintenance", s.Why}
 	case s.Standing == topology.Quarantined:
@@ -142,6 +144,10 @@ func stateOf(s api.Server) serverState {
 		return serverState{"away", "does not receive", s.Facts.Link.IOError}
 	case s.Facts.Link.SQL != topology.On:
 		return serverState{"away", "does not apply", s.Facts.Link.SQLError}
+	case s.Suspect != nil && s.Suspect.Differs:
+		return serverState{"away", "data differs", ""}
+	case s.Suspect != nil:
+		return serverState{"away", "may lack rows", ""}
 	}
 	return serverState{"up", "replicates", ""}
 }

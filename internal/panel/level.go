@@ -67,18 +67,11 @@ func (j judgement) Rest() string {
 	return rest
 }
 
-// titles are for rules whose names say too little to people.
-var titles = map[topology.RuleName]string{
-	"master-dead-no-target":  "master dead, nobody can be promoted",
-	"master-missing-data":    "master dead, writes are missing",
-	"master-dead-far-behind": "master dead, the others are far behind",
-	"master-held-down":       "master silent or stuck, soon after a promotion",
-}
-
 // judge says how much a product needs a person, and why.
 func judge(p api.Product, brake api.Brake) judgement {
 	v := p.Verdict
-	j := judgement{Level: healthy, Title: cmp.Or(titles[v.Rule], strings.ReplaceAll(string(v.Rule), "-", " ")), What: v.Why, Do: v.Advice(p.Name)}
+	title := cmp.Or(v.Row().Title, strings.ReplaceAll(string(v.Rule), "-", " "))
+	j := judgement{Level: healthy, Title: title, What: v.Why, Do: v.Advice(p.Name)}
 	held := brake.Holds && v.Action == topology.Failover && p.Open == nil && p.Pause == nil && p.Mode == topology.Auto
 	switch {
 	case p.Open != nil:
@@ -97,8 +90,10 @@ func judge(p api.Product, brake api.Brake) judgement {
 		j.Do = `Find out what they have in common. "failoverd failover ` + p.Name + ` --reason TEXT" does it by hand.`
 	case p.Would != "":
 		j.Level, j.Does = needsYou, "failoverd "+p.Would
-	case v.Action == topology.Alert || v.Rule == "master-dead-no-target":
+	case v.Action == topology.Alert || v.Row().BlocksFailover != "":
 		j.Level, j.Does = needsYou, "failoverd waits for a person"
+	case v.Rule == topology.RuleProtectionUnproved:
+		j.Level, j.Title = atRisk, "not protected"
 	case v.Action == topology.Wait:
 		j.Level, j.Does = acting, "failoverd looks again at once"
 	case v.Action != topology.None:
@@ -108,7 +103,7 @@ func judge(p api.Product, brake api.Brake) judgement {
 	case !p.Protected && p.Policy.Durability == topology.SemiSync:
 		j.Level, j.Title, j.What = atRisk, "not protected", p.ProtectedWhy
 	}
-	if len(p.Also) > 0 {
+	if len(p.Also) > 0 || p.WritesStalled {
 		j.Level = needsYou
 	}
 	return j

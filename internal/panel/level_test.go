@@ -23,11 +23,13 @@ func TestWhoNeedsAPerson(t *testing.T) {
 		want    level
 		does    string
 	}{
-		"healthy":                     {product: well(func(*api.Product) {}), want: healthy},
-		"paused and well":             {product: well(func(p *api.Product) { p.Pause = &topology.Pause{} }), want: healthy},
-		"async by choice":             {product: well(func(p *api.Product) { p.Protected, p.Policy.Durability = false, topology.Async }), want: healthy},
-		"not protected":               {product: well(func(p *api.Product) { p.Protected = false }), want: atRisk},
-		"nobody to promote":           {product: well(func(p *api.Product) { p.NoFailover = "db2 is down" }), want: atRisk},
+		"healthy":           {product: well(func(*api.Product) {}), want: healthy},
+		"paused and well":   {product: well(func(p *api.Product) { p.Pause = &topology.Pause{} }), want: healthy},
+		"async by choice":   {product: well(func(p *api.Product) { p.Protected, p.Policy.Durability = false, topology.Async }), want: healthy},
+		"not protected":     {product: well(func(p *api.Product) { p.Protected = false }), want: atRisk},
+		"nobody to promote": {product: well(func(p *api.Product) { p.NoFailover = "db2 is down" }), want: atRisk},
+		"writes stall during a plan": {product: well(func(p *api.Product) { p.Open, p.WritesStalled = plan, true }), want: needsYou,
+			does: "switchover from db1 to db2: step 1 of 3"},
 		"a plan runs":                 {product: well(func(p *api.Product) { p.Open = plan }), want: acting, does: "switchover from db1 to db2: step 1 of 3"},
 		"a plan takes its time":       {product: well(func(p *api.Product) { p.Open, p.Waiting, p.Underway = plan, "copies", true }), want: acting, does: "switchover from db1 to db2: step 1 of 3, copies"},
 		"a plan waits for somebody":   {product: well(func(p *api.Product) { p.Open, p.Waiting = plan, "db2 is down" }), want: needsYou, does: "switchover from db1 to db2: step 1 of 3, waiting: db2 is down"},

@@ -42,12 +42,15 @@ type chainView struct {
 	Versions     string
 	Epoch        uint64
 	Last         *topology.Promotion
+	// Cautions are the unmet requirements and the warnings, as sentences.
+	Cautions []string
 }
 
 type serverRow struct {
 	Name, Addr, Seat, Zone, ZoneClass, Version string
 	State                                      serverState
 	Acks                                       bool
+	Promote                                    topology.Preference
 	Lag                                        *int64
 }
 
@@ -76,14 +79,28 @@ func verdictOf(p product) verdictView {
 
 func chainOf(p api.Product, zones []string) chainView {
 	out := chainView{Chain: draw(p.Servers, zones), Protected: p.Protected, ProtectedWhy: p.ProtectedWhy, Acks: p.Acks, Ackers: p.Ackers,
-		NoFailover: p.NoFailover, Versions: p.Versions, Epoch: p.Epoch, Last: p.Last}
+		NoFailover: p.NoFailover, Versions: p.Versions, Epoch: p.Epoch, Last: p.Last, Cautions: cautions(p)}
 	for _, s := range inOrder(p.Servers) {
 		out.MasterUp = out.MasterUp || s.Seat == topology.Master && s.Up
 		row := serverRow{Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones), State: stateOf(s), Acks: s.Acker, Lag: s.Lag}
+		row.Promote = s.Promote
 		if s.Facts != nil {
 			row.Version = s.Facts.Version
 		}
 		out.Servers = append(out.Servers, row)
+	}
+	return out
+}
+
+func cautions(p api.Product) []string {
+	var out []string
+	for _, s := range inOrder(p.Servers) {
+		for _, u := range s.Faults() {
+			out = append(out, console.Unmet(s.Name, u))
+		}
+	}
+	for _, w := range p.Warnings {
+		out = append(out, w.Text)
 	}
 	return out
 }
