@@ -313,6 +313,13 @@ func (c *cli) sayProduct(p api.Product, brake api.Brake) {
 	if p.Refill != nil {
 		c.say(p.Name+": ", p.Refill.Text)
 	}
+	if v := p.Verification; v != nil {
+		text := fmt.Sprintf("data compared %s ago: %s", console.Age(max(c.now().Sub(v.Ended).Milliseconds(), 0)), v.Summary)
+		if v.Result != journal.DataEqual {
+			text += fmt.Sprintf(". \"failoverd verify %s --last\" has the details", p.Name)
+		}
+		c.say(p.Name+": ", text)
+	}
 	c.sayCopies(p)
 }
 

@@ -2,7 +2,9 @@ package api
 
 import (
 	"slices"
+	"time"
 
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -51,4 +53,18 @@ func (p Product) NeedsAttention() bool {
 // Faults are the unmet requirements without the one that a person chose in the inventory.
 func (s Server) Faults() []topology.Unmet {
 	return slices.DeleteFunc(slices.Clone(s.Unmet), func(u topology.Unmet) bool { return u.Requirement == topology.ReqPromote })
+}
+
+// Comparison is the outcome of the latest "failoverd verify". It is a record of the past: Server.Suspect says what holds now.
+type Comparison struct {
+	Result  journal.Equality `json:"result"`
+	Ended   time.Time        `json:"ended"`
+	Summary string           `json:"summary"`
+}
+
+func comparisonOf(v *journal.Verification) *Comparison {
+	if v == nil {
+		return nil
+	}
+	return &Comparison{Result: v.Result(), Ended: v.Ended, Summary: v.Summary()}
 }

@@ -61,6 +61,8 @@ var (
 	metricUnmet        = gauge("requirement_unmet", "1 for each requirement that the server fails.", "product", "server", "requirement")
 	metricDoubted      = gauge("server_data_doubted", "1 while the server may lack rows although it has their GTIDs.", "product", "server")
 	metricDiffers      = gauge("server_data_differs", "1 while the server's data is known to differ from the master's.", "product", "server")
+	metricVerified     = gauge("verify_result", "1 for the result of the latest verify: equal, differs or unknown.", "product", "result")
+	metricVerifiedAt   = gauge("verify_timestamp_seconds", "When the latest verify ended, in Unix time.", "product")
 	metricPossible     = gauge("failover_possible", "1 when a server could be promoted if the master died now.", "product")
 	metricOpen         = gauge("open_plan", "1 while a plan of that kind is open.", "product", "kind")
 	metricRule         = gauge("rule", "1 for the rule that fits the chain, 0 for the others.", "product", "rule")
@@ -165,6 +167,12 @@ func collectProduct(set func(*prometheus.Desc, float64, ...string), p Product) {
 
 func collectFitness(set func(*prometheus.Desc, float64, ...string), p Product) {
 	set(metricStalled, one(p.WritesStalled), p.Name)
+	if v := p.Verification; v != nil {
+		set(metricVerifiedAt, float64(v.Ended.Unix()), p.Name)
+		for _, result := range []journal.Equality{journal.DataEqual, journal.DataDiffers, journal.DataUnknown} {
+			set(metricVerified, one(v.Result == result), p.Name, string(result))
+		}
+	}
 	warnings := map[string]float64{}
 	for _, w := range p.Warnings {
 		warnings[w.Check]++

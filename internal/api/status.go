@@ -85,6 +85,8 @@ type Product struct {
 	Versions string              `json:"versions,omitempty"`
 	Servers  []Server            `json:"servers"`
 	Last     *topology.Promotion `json:"lastPromotion,omitempty"`
+	// Verification is nil while the data of the servers was never compared.
+	Verification *Comparison `json:"verification,omitempty"`
 	// Scheduled is a switchover that a person ordered for a later time.
 	Scheduled *journal.Scheduled `json:"scheduled,omitempty"`
 	// Copies are those in object stores, nil unless a dump service reports to the leader.
@@ -172,7 +174,7 @@ func statusOf(ctx context.Context, b Backend, copies *dumpServices, met *Certifi
 				Verdict: topology.Verdict{Rule: "unknown", Action: topology.None, Why: err.Error()}}
 		}
 		p := productOf(live, state.Products[name].Open)
-		p.Scheduled = state.Products[name].Scheduled
+		p.Scheduled, p.Verification = state.Products[name].Scheduled, comparisonOf(state.Products[name].Verification)
 		if s.Leads { // a watcher that led before has old reports
 			p.Copies = copies.copies(name, now)
 			p.Refill = copies.refills.stateOf(name, p.Copies, now)

@@ -35,6 +35,7 @@ var meanings = map[promote.Goal]string{
 	promote.Burned:           "reserves GTIDs with empty transactions",
 	promote.Harmless:         "its errant transactions are read",
 	promote.Applying:         "executes what it receives",
+	promote.Reconnected:      "connects to its source again",
 	promote.Killed:           "its guard kills mysqld",
 	promote.Freed:            "clients can log in again",
 }

@@ -44,6 +44,9 @@ type chainView struct {
 	Last         *topology.Promotion
 	// Cautions are the unmet requirements and the warnings, as sentences.
 	Cautions []string
+	// Product is its name, and Compared the latest comparison of its data, nil for none.
+	Product  string
+	Compared *api.Comparison
 }
 
 type serverRow struct {
@@ -79,7 +82,8 @@ func verdictOf(p product) verdictView {
 
 func chainOf(p api.Product, zones []string) chainView {
 	out := chainView{Chain: draw(p.Servers, zones), Protected: p.Protected, ProtectedWhy: p.ProtectedWhy, Acks: p.Acks, Ackers: p.Ackers,
-		NoFailover: p.NoFailover, Versions: p.Versions, Epoch: p.Epoch, Last: p.Last, Cautions: cautions(p)}
+		NoFailover: p.NoFailover, Versions: p.Versions, Epoch: p.Epoch, Last: p.Last,
+		Cautions: cautions(p), Product: p.Name, Compared: p.Verification}
 	for _, s := range inOrder(p.Servers) {
 		out.MasterUp = out.MasterUp || s.Seat == topology.Master && s.Up
 		row := serverRow{Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones), State: stateOf(s), Acks: s.Acker, Lag: s.Lag}
