@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/failoverd/failoverd/testenv"
 )
@@ -30,6 +31,13 @@ var breaches = []breach{
 	{"gtid-mode", 1, bySetting("gtid_mode", "ON_PERMISSIVE", "ON")},
 	{"gtid-consistency", 1, bySQL("SET GLOBAL gtid_mode = ON_PERMISSIVE; SET GLOBAL enforce_gtid_consistency = OFF",
 		"SET GLOBAL enforce_gtid_consistency = ON; SET GLOBAL gtid_mode = ON")},
+	{"foreign-data", 1, way{replicas, (*round).replaceByForeign, "somebody else's server answers at its address"}},
+	{"has-data", 5, way{replicas, (*round).empty, "it returns without data"}},
+	{"complete-data", 2, way{replicas, (*round).filterForAWhile, "it had a filter for some seconds"}},
+	{"same-data", 2, way{replicas, (*round).differ, "it gets a row without a GTID, and verify runs"}},
+	{"promote", 2, way{replicas, (*round).neverPromote, "promote: never in the inventory"}},
+	{"distinct-server-id", 1, way{replicas, (*round).takeServerID, "it gets the master's server_id"}},
+	{"distinct-server-uuid", 1, way{replicas, (*round).takeUUID, "a restart with the master's auto.cnf"}},
 	{"log-bin", 1, byRestart("skip_log_bin")},
 	{"log-replica-updates", 2, byRestart("log_replica_updates=OFF")},
 	{"binlog-format", 1, byApplier("SET GLOBAL binlog_format = MIXED", "SET GLOBAL binlog_format = ROW")},
@@ -44,11 +52,11 @@ var breaches = []breach{
 	{"binlog-error-action", 1, bySetting("binlog_error_action", "IGNORE_ERROR", "ABORT_SERVER")},
 	{"replica-exec-mode", 1, bySetting("replica_exec_mode", "IDEMPOTENT", "STRICT")},
 	{"replica-skip-errors", 1, byRestart("replica_skip_errors=all")},
-	{"filters", 5, byApplier("CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB = (shop)", "CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB = ()")},
+	{"filters", 5, byApplier(filterSQL, noFilterSQL)},
 	{"filters/restart", 2, byRestart("replicate_wild_ignore_table=shop.led%")},
-	{"filters/binlog", 2, byRestart("binlog_ignore_db=shop")},
-	{"boots-closed", 1, bySQL("SET PERSIST_ONLY super_read_only = OFF", "SET PERSIST_ONLY super_read_only = ON")},
-	{"boots-unarmed", 1, bySQL("SET PERSIST_ONLY rpl_semi_sync_replica_enabled = ON", "SET PERSIST_ONLY rpl_semi_sync_replica_enabled = OFF")},
+	{"binlog-filters", 2, byRestart("binlog_ignore_db=shop")},
+	{"boots-closed", 1, byPersisting("super_read_only", "OFF", "ON")},
+	{"boots-unarmed", 1, byPersisting("rpl_semi_sync_replica_enabled", "ON", "OFF")},
 	{"replica-net-timeout", 1, bySetting("replica_net_timeout", "20", "4")},
 	{"commit-order", 1, byApplier("SET GLOBAL replica_preserve_commit_order = OFF", "SET GLOBAL replica_preserve_commit_order = ON")},
 	{"binlog-row-metadata", 1, bySetting("binlog_row_metadata", "MINIMAL", "FULL")},
@@ -59,8 +67,8 @@ var breaches = []breach{
 	{"source-delay", 1, byLink("SQL_THREAD", "SOURCE_DELAY", "3600", "0")},
 	{"receiver", 1, byStopping("IO_THREAD")},
 	{"applier", 1, byStopping("SQL_THREAD")},
-	{"control-login", 1, byLocking(testenv.Accounts.Control)},
-	{"replication-login", 1, byLocking(testenv.Accounts.Replication)},
+	{"control-account", 1, byLocking(testenv.Accounts.Control)},
+	{"replication-account", 1, byLocking(testenv.Accounts.Replication)},
 }
 
 func breachOperations() (out []operation) {
@@ -84,11 +92,19 @@ func bySetting(name, broken, mended string) way {
 	return bySQL("SET GLOBAL "+name+" = "+broken, "SET GLOBAL "+name+" = "+mended)
 }
 
+func byPersisting(name, broken, mended string) way {
+	return bySQL("SET PERSIST_ONLY "+name+" = "+broken, "SET PERSIST_ONLY "+name+" = "+mended)
+}
+
 // byApplier is for what MySQL changes only while the applier stands.
-func byApplier(broken, mended string) way {
-	return by(anywhere, func(ctx context.Context, s *testenv.Server, statement string) error {
-		return errors.Join(ifReplica(ctx, s, "STOP REPLICA SQL_THREAD"), asRoot(ctx, s, statement), ifReplica(ctx, s, "START REPLICA SQL_THREAD"))
-	}, broken, mended)
+func byApplier(broken, mended string) way { return by(anywhere, withoutApplier, broken, mended) }
+
+// withoutApplier tries again, because failoverd may start the applier in between.
+func withoutApplier(ctx context.Context, s *testenv.Server, statement string) error {
+	return testenv.Poll(ctx, 10*time.Second, func(ctx context.Context) error {
+		return errors.Join(ifReplica(ctx, s, "STOP REPLICA SQL_THREAD"), asRoot(ctx, s, statement),
+			ifReplica(ctx, s, "START REPLICA SQL_THREAD"))
+	})
 }
 
 // byLink changes an option of the link while a thread stands, or both.

@@ -24,8 +24,12 @@ type claim struct {
 	ready bool
 	// alarmed says that it told of something that stops writes.
 	alarmed bool
+	unmet   []unmet
 	text    string
 }
+
+// unmet is a requirement that a server was said to fail.
+type unmet struct{ server, requirement string }
 
 // claims are in the order of time.
 type claims []claim

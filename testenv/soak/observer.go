@@ -47,6 +47,11 @@ func (o *observer) look(ctx context.Context) {
 	if err == nil {
 		o.latest = p
 		c.protected, c.ready, c.alarmed, c.text = p.Protected, p.NoFailover == "" && p.Open == nil, alarmed(p), describe(p)
+		for _, s := range p.Servers {
+			for _, u := range s.Unmet {
+				c.unmet = append(c.unmet, unmet{s.Name, u.Requirement})
+			}
+		}
 	}
 	if n := len(o.claims); n == 0 || counters.ReplaceAllString(o.claims[n-1].text, "") != counters.ReplaceAllString(c.text, "") {
 		o.claims = append(o.claims, c)
@@ -54,12 +59,16 @@ func (o *observer) look(ctx context.Context) {
 	}
 }
 
-// alarmed says whether a person who reads this would expect that writes stand.
+// alarmed says whether status has a verdict for which a person is paged.
 func alarmed(p api.Product) bool {
-	return p.Verdict.Rule != "healthy"
+	return slices.ContainsFunc(verdicts(p), func(v topology.Verdict) bool { return v.Row().Severity == topology.Critical })
 }
 
-func doubted(s api.Server) bool { return false }
+func doubted(s api.Server) bool { return s.Suspect != nil }
+
+func verdicts(p api.Product) []topology.Verdict {
+	return append([]topology.Verdict{p.Verdict}, p.Also...)
+}
 
 // describe has everything that a claim is made of.
 func describe(p api.Product) string {
@@ -75,9 +84,12 @@ func describe(p api.Product) string {
 		if doubted(s) {
 			b.WriteString(",doubted")
 		}
+		for _, u := range s.Unmet {
+			fmt.Fprintf(&b, ",!%s", u.Requirement)
+		}
 		b.WriteString(" ")
 	}
-	for _, v := range append([]topology.Verdict{p.Verdict}, p.Also...) {
+	for _, v := range verdicts(p) {
 		fmt.Fprintf(&b, "| %s: %s ", v.Rule, v.Why)
 	}
 	if !p.Protected {

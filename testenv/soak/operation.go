@@ -60,11 +60,9 @@ var operations = append([]operation{
 	{"switchover", move, 4, nowhere, (*round).switchover, "failoverd switchover"},
 	{"raise", move, 1, []string{slave}, (*round).raise, "failoverd raise"},
 
-	{"empty", chore, 2, replicas, (*round).empty, "a replica returns without data"},
 	{"add", chore, 1, nowhere, (*round).add, "failoverd add-server with an empty server"},
 	{"add-foreign", chore, 1, nowhere, (*round).addForeign, "the inventory gets the address of somebody else's master"},
 	{"remove", chore, 2, leaves, (*round).remove, "taken out of the inventory, and left running"},
-	{"never-promote", chore, 1, replicas, (*round).neverPromote, "promote: never in the inventory"},
 	{"maintenance", chore, 2, replicas, (*round).maintenance, "failoverd maintenance"},
 	{"outside-replica", chore, 1, anywhere, outsider(false), "gets a replica that the inventory does not name"},
 	{"outside-acker", chore, 2, []string{master, candidate}, outsider(true), "the same, with semi-sync on"},

@@ -66,7 +66,7 @@ func (r *round) addForeign(ctx context.Context, _ *testenv.Server) error {
 	if err != nil {
 		return err
 	}
-	if err := asRoot(ctx, s, "SET GLOBAL read_only = OFF; CREATE DATABASE other; CREATE TABLE other.t (id SERIAL)"); err != nil {
+	if err := asRoot(ctx, s, "SET GLOBAL read_only = OFF; "+foreignSQL); err != nil {
 		return err
 	}
 	r.afterwards(func(ctx context.Context) error {

@@ -76,7 +76,7 @@ func (r *round) healthy(ctx context.Context) error {
 	r.look(ctx)
 	p := r.product()
 	switch {
-	case p.Verdict.Rule != "healthy" || len(r.trusted()) != len(p.Servers)-1 || time.Since(r.changed) < visible ||
+	case p.Verdict.Rule != topology.RuleHealthy || len(r.trusted()) != len(p.Servers)-1 || time.Since(r.changed) < visible ||
 		!r.said().throughout(time.Now(), func(c claim) bool { return c.protected && c.ready }):
 		return errors.New(describe(p))
 	case !r.load.flows():
@@ -103,10 +103,9 @@ func (r *round) obey(ctx context.Context) {
 	}
 	p := r.product()
 	for _, s := range r.servers(func(s api.Server) bool {
-		return s.Seat != topology.Master && doubted(s) || slices.ContainsFunc(append([]topology.Verdict{p.Verdict}, p.Also...),
-			func(v topology.Verdict) bool {
-				return v.Server == s.Name && (v.Rule == "replica-broken" || v.Rule == "server-quarantined")
-			})
+		return s.Seat != topology.Master && doubted(s) || slices.ContainsFunc(verdicts(p), func(v topology.Verdict) bool {
+			return v.Server == s.Name && (v.Rule == topology.RuleReplicaBroken || v.Rule == topology.RuleServerQuarantined)
+		})
 	}) {
 		if r.command(ctx, "rebuild", r.Product, s.Name, "--yes", "--wait", "0") == nil {
 			return
