@@ -78,16 +78,12 @@ func (b *backend) Live(ctx context.Context, product string, look bool) (api.Live
 		return api.Live{Case: c, Verdict: topology.Verdict{Rule: "not-leading", Action: topology.None, Why: "this watcher does not lead and has only its own view"}}, nil
 	}
 	live := api.Live{Case: c, Verdict: status.Verdict, Would: status.Would, Waiting: status.Waiting, Underway: status.Underway, At: status.At}
+	assessment := c.Digest()
 	if look {
-		live.Verdict = topology.Judge(c)
+		live.Verdict = assessment.Judge()
 	}
+	live.Verdict = assessment.Headline(live.Verdict, live.Waiting)
 	return live, nil
-}
-
-// Well implements api.Backend.
-func (b *backend) Well(product string) bool {
-	status, _ := b.Controller(product)
-	return status.Verdict.Action == topology.None
 }
 
 // Views implements api.Backend.

@@ -38,6 +38,10 @@ func newFleet(s *shell, t *testing.T, products int) *fleet {
 	return f
 }
 
+func (f *fleet) Guarded(topology.Chain) []string { return nil }
+
+func (f *fleet) Backups(string) topology.Backups { return topology.Backups{} }
+
 func (f *fleet) Watchers() int { return len(f.Members) }
 
 func (f *fleet) Views(ctx context.Context, product string, look bool) []topology.View {

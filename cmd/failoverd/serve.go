@@ -19,6 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/cluster"
 	"github.com/failoverd/failoverd/internal/config"
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/errant"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/login"
@@ -184,14 +185,19 @@ func serve(ctx context.Context, cfg config.Config, p *parts, bootstrap bool) err
 	if err != nil {
 		return err
 	}
-	guards := &api.Guards{}
+	var requests *control.Service
+	recordMoves := func(term context.Context) { requests.RecordMoves(term) }
 	w := watcher.New(watcher.Config{
 		ID: cfg.ID, Logger: p.log, Trust: p.trust, Peers: peers, MarksTogether: peers.readMoreMarks,
-		Dial: func(s topology.Server) watcher.Probe { return must(mysql.NewProbe(p.server(s, p.credentials.Probe))) },
+		Dial: func(s topology.Server) watcher.Probe {
+			probe := p.server(s, p.credentials.Probe)
+			probe.Control = p.credentials.Control
+			return must(mysql.NewProbe(probe))
+		},
 		Open: func(s topology.Server, admit func(context.Context) error) promote.Server {
-			control := p.server(s, p.credentials.Control)
-			control.Admit = admit
-			return guarded{must(mysql.Open(control)), s, guards}
+			session := p.server(s, p.credentials.Control)
+			session.Admit = admit
+			return must(mysql.Open(session))
 		},
 		Save: p.save,
 		NewPublisher: func(announce func(context.Context, *publish.Head) error) watcher.Publisher {
@@ -199,7 +205,7 @@ func serve(ctx context.Context, cfg config.Config, p *parts, bootstrap bool) err
 		},
 		Further: p.stores.mirrors(p.trust),
 		Shelves: p.stores.shelves(p.key, p.trust),
-		Before:  hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run},
+		Before:  hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves},
 	})
 	peers.own = w.Facts
 	w.Feed().SignWith(p.key)
@@ -224,8 +230,10 @@ func serve(ctx context.Context, cfg config.Config, p *parts, bootstrap bool) err
 		return errors.Join(err, node.Close())
 	}
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, parts: p}
-	handler := api.NewHandler(b, api.Options{Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates, Notifier: notifier, Peers: peers.client, KeepLog: p.keepLog, Guards: guards, Publishable: watcher.Publishable,
-		Verifier: verifier})
+	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.keepLog})
+	w.SetAgents(requests.Guards, requests.DumpServices)
+	handler := api.NewHandler(b, api.Options{Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates,
+		Notifier: notifier, Peers: peers.client, Verifier: verifier, Control: requests, Publishable: watcher.Publishable})
 	server, listener, err := listen(cfg, p, handler)
 	if err != nil {
 		return errors.Join(err, node.Close())
@@ -241,7 +249,6 @@ func serve(ctx context.Context, cfg config.Config, p *parts, bootstrap bool) err
 			fail(fmt.Errorf("api: %w", err))
 		}
 	}()
-	go handler.Run(ctx)
 	p.log.Info("watcher started", "id", cfg.ID, "version", buildVersion(), "raft", cfg.Raft.Advertise, "api", cfg.API.Advertise, "store", cfg.Store)
 	_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // without systemd it does nothing
 	w.Run(ctx, voters{node})
@@ -341,8 +348,13 @@ func (p *parts) save(ctx context.Context, product string, epoch uint64, s topolo
 	return p.keep(ctx, source, errant.Request{Product: product, Server: s.Name, Epoch: epoch, Set: set})
 }
 
-// keepLog is an api.KeepLogFunc.
+// keepLogTimeout is how long the stores may take while a server waits to start.
+const keepLogTimeout = 10 * time.Second
+
+// keepLog is a control.KeepLogFunc.
 func (p *parts) keepLog(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet, version string, log []byte) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, keepLogTimeout)
+	defer cancel()
 	return p.keep(ctx, errant.Recorded{UUID: s.UUID, Version: version, Set: set, Log: log}, errant.Request{Product: product, Server: s.Name, Epoch: epoch, Set: set, CutOff: true})
 }
 

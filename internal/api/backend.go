@@ -2,10 +2,8 @@ package api
 
 import (
 	"context"
-	"errors"
-	"time"
 
-	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -13,16 +11,11 @@ import (
 // Backend is what the handler needs of the watcher that it speaks for. Its
 // methods are called by many goroutines at once.
 type Backend interface {
+	control.Watcher
 	// ID is this watcher's.
 	ID() string
-	// State is a copy of the journal as this watcher has it, which nobody changes.
-	State() *journal.State
-	// Changed returns a channel that is closed at the journal's next change. Call it before State to miss no change.
-	Changed() <-chan struct{}
 	// IsLeader says whether this watcher leads and may be asked for changes.
 	IsLeader() bool
-	// Confirm returns nil once a majority of the watchers has confirmed that this one leads. Errors: ErrNotLeader, ErrNoQuorum.
-	Confirm(ctx context.Context) error
 	// Leader is the leader's ID and the base URL of its API ("https://w1:7480"),
 	// empty as far as they are not known.
 	Leader() (id, api string)
@@ -32,22 +25,9 @@ type Backend interface {
 	Entries() uint64
 	// Watchers are the members of the cluster.
 	Watchers() []Watcher
-	// Live is what this watcher knows of a product now. With look, it examines the servers again first. A watcher that
-	// does not lead has only its own view. The error wraps ErrNotFound when there is no such product.
-	Live(ctx context.Context, product string, look bool) (Live, error)
-	// Well says that the latest verdict on a product asks for nothing, at less cost than Live.
-	Well(product string) bool
 	// Views is this watcher's own view of a product's chain, for the leader. The caller may change its sightings. The
 	// error wraps ErrNotFound when there is no such product.
 	Views(ctx context.Context, product string, look bool) (topology.View, error)
-	// Propose commits a command, and returns the number of the plan that was accepted by
-	// it, 0 when it accepts none. Errors: ErrNotLeader, ErrNoQuorum,
-	// journal.ErrStale and any other mean that nothing changed, the last with the
-	// journal's reason; ErrUnknownOutcome means that it may have changed.
-	Propose(ctx context.Context, c journal.Command) (plan uint64, err error)
-	// Refilling says which server of a product a dump service fills from a copy, empty for none. No other server is copied
-	// to it meanwhile.
-	Refilling(product, server string)
 	// Join makes a watcher a voting member. Errors as for Propose.
 	Join(ctx context.Context, id, raft string) error
 	// Remove takes a watcher out of the cluster. Errors as for Propose.
@@ -70,29 +50,8 @@ type Backend interface {
 	Ready() error
 }
 
-// What a Backend says in its errors. A watcher that does not lead, has lost the
-// others, or has lost track of a command is an everyday thing.
-var (
-	ErrNotLeader      = errors.New("this watcher is not the leader")
-	ErrNoQuorum       = errors.New("no majority of the watchers can be reached")
-	ErrNotFound       = errors.New("not found")
-	ErrUnknownOutcome = errors.New("it is not known whether the change took effect")
-)
-
-// Live is what a watcher knows of a product at one moment, in addition to the journal.
-type Live struct {
-	// Case is everything that the verdict depends on.
-	Case topology.Case
-	// Verdict is the latest tick's. Waiting names the server that the open plan waits for, or the repair that failed and
-	// is paused.
-	Verdict topology.Verdict
-	// Would is what failoverd would do if it were allowed to.
-	Would, Waiting string
-	// Underway says that nothing is wrong with what is waited for: it takes its time.
-	Underway bool
-	// At is when the tick was; zero on a watcher that does not lead.
-	At time.Time
-}
+// Live is what a watcher knows of a product at one moment.
+type Live = control.Live
 
 // Watcher is one member of the cluster.
 type Watcher struct {

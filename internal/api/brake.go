@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
@@ -53,19 +52,7 @@ func (h *handler) setBrake(ctx context.Context, c *call) (any, error) {
 	if err := c.body(&ask); err != nil {
 		return nil, err
 	}
-	until, err := h.until(ask.For)
-	switch {
-	case err != nil:
-		return nil, err
-	case ask.Mode != journal.BrakeOn && ask.Mode != journal.BrakeOff && ask.Mode != journal.BrakeWatch:
-		return nil, badRequest("mode %q is not on, off or watch", ask.Mode)
-	case ask.Mode == journal.BrakeWatch && ask.For != "":
-		return nil, badRequest("for: watch is the rule and lasts")
-	case ask.Mode != journal.BrakeWatch && strings.TrimSpace(ask.Reason) == "":
-		return nil, badRequest("reason is missing: others must see why the brake is %s", ask.Mode)
-	}
-	brake := journal.Brake{Mode: ask.Mode, Actor: c.actor, Reason: ask.Reason, Until: until}
-	if _, err := h.backend.Propose(ctx, journal.Command{At: h.now(), Actor: c.actor, Via: c.via, Brake: &brake}); err != nil {
+	if err := h.control.SetBrake(ctx, c.caller(), ask); err != nil {
 		return nil, err
 	}
 	return brakeOf(h.backend.State(), h.now()), nil

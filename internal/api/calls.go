@@ -209,3 +209,8 @@ func (c *Client) Transfer(ctx context.Context, to string) error {
 func productPath(product, what string) string {
 	return "/v1/products/" + url.PathEscape(product) + "/" + what
 }
+
+// CancelSwitchover removes a scheduled switchover.
+func (c *Client) CancelSwitchover(ctx context.Context, product string) error {
+	return c.do(ctx, exchange{method: "DELETE", path: productPath(product, "switchover"), changes: true})
+}

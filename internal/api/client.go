@@ -17,6 +17,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/control"
 )
 
 // Client asks the watchers. It is safe for concurrent use.
@@ -187,7 +189,7 @@ func (c *Client) ask(ctx context.Context, address string, e exchange) error {
 		}
 		address = next
 	}
-	return &Error{Code: NoQuorum, Message: "the watchers do not agree on who leads", Help: helpNoQuorum}
+	return &Error{Code: NoQuorum, Message: "the watchers do not agree on who leads", Help: control.HelpNoQuorum}
 }
 
 // once makes one exchange. It returns the address to go on with, if any.
@@ -256,7 +258,7 @@ func lost(address string, mayHaveChanged bool, err error) error {
 	if !mayHaveChanged {
 		return fmt.Errorf("%w: %s: %w", ErrUnreachable, host, err)
 	}
-	return &Error{Code: UnknownOutcome, Message: fmt.Sprintf("%s was asked and its answer was lost (%v)", host, err), Help: helpUnknown}
+	return &Error{Code: UnknownOutcome, Message: fmt.Sprintf("%s was asked and its answer was lost (%v)", host, err), Help: control.HelpUnknown}
 }
 
 // failure reads an error's body; something in between may have answered instead.

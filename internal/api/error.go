@@ -1,84 +1,46 @@
 package api
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
-	"strings"
 
-	"github.com/failoverd/failoverd/internal/journal"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/control"
 )
 
 // Code is what kind of failure an Error is. Programs branch on it.
-type Code string
+type Code = control.Code
 
 // The codes. Except for UnknownOutcome and Internal, nothing changed.
 const (
-	BadRequest     Code = "bad-request"
-	NotFound       Code = "not-found"
-	Refused        Code = "refused"
-	Stale          Code = "stale"
-	NoQuorum       Code = "no-quorum"
-	UnknownOutcome Code = "unknown-outcome"
-	Forbidden      Code = "forbidden"
-	Internal       Code = "internal"
-	NotInRole      Code = "not-in-role"
+	BadRequest     = control.BadRequest
+	NotFound       = control.NotFound
+	Refused        = control.Refused
+	Stale          = control.Stale
+	NoQuorum       = control.NoQuorum
+	UnknownOutcome = control.UnknownOutcome
+	Forbidden      = control.Forbidden
+	Internal       = control.Internal
+	NotInRole      = control.NotInRole
 )
 
-// Error is the body of every answer that is not a success, and what the Client
-// returns for it.
-type Error struct {
-	Code    Code   `json:"code"`
-	Message string `json:"error"`
-	// Reasons has a sentence for each thing that speaks against a request.
-	Reasons []string `json:"reasons,omitempty"`
-	// Help is what to do about it, often a command.
-	Help string `json:"help,omitempty"`
-	// Plan is the plan that this is about, 0 when there is none or it is not known.
-	Plan uint64 `json:"plan,omitempty"`
-	// Copy is set when a rebuild was refused for want of a server to copy: what may be
-	// filled from a copy in the object store instead.
-	Copy *CopyInstead `json:"copy,omitempty"`
-}
+// What a Backend says in its errors, and what errors.Is finds in those of a Client.
+var (
+	ErrNotLeader      = control.ErrNotLeader
+	ErrNoQuorum       = control.ErrNoQuorum
+	ErrNotFound       = control.ErrNotFound
+	ErrUnknownOutcome = control.ErrUnknownOutcome
+)
 
-// CopyInstead is a server out of rotation whose data may come from the object store,
-// since no server is left to copy.
-type CopyInstead struct {
-	Server string `json:"server"`
-	Addr   string `json:"addr"` // host:port
-	// UUID is the server's last known one, before the server was set up again.
-	UUID string `json:"uuid,omitempty"`
-	// Choice says that a server could be copied as well, at the price of the reasons given.
-	Choice bool `json:"choice,omitempty"`
-}
+// Error is the body of every answer that is not a success, and what the Client returns for it.
+type Error control.Error
 
 // Error is the message with its reasons.
-func (e *Error) Error() string {
-	if len(e.Reasons) == 0 {
-		return e.Message
-	}
-	return e.Message + ": " + strings.Join(e.Reasons, "; ")
-}
+func (e *Error) Error() string { return e.Unwrap().Error() }
 
-// Is makes errors.Is work with ErrNoQuorum, ErrNotFound and ErrUnknownOutcome on
-// both sides of the wire.
-func (e *Error) Is(target error) bool {
-	switch target {
-	case ErrNoQuorum:
-		return e.Code == NoQuorum
-	case ErrNotFound:
-		return e.Code == NotFound
-	case ErrUnknownOutcome:
-		return e.Code == UnknownOutcome
-	case journal.ErrStale:
-		return e.Code == Stale
-	}
-	return false
-}
+// Unwrap makes errors.Is work alike on both sides of the wire.
+func (e *Error) Unwrap() error { return (*control.Error)(e) }
 
 // Status is that of the HTTP answer.
 func (e *Error) Status() int {
@@ -99,59 +61,15 @@ func (e *Error) Status() int {
 	return http.StatusInternalServerError
 }
 
-const (
-	helpNoQuorum = "a majority of the watchers must be up and see each other: run \"failoverd watchers\" against each of them"
-	helpUnknown  = "the change may or may not have happened, do not repeat it blindly: run \"failoverd status\" and \"failoverd history\" to see"
-	helpStale    = "the state changed in the meantime: run \"failoverd status\" and decide again"
-)
+func asError(err error) *Error { return (*Error)(control.AsError(err)) }
 
-// asError gives every error of a Backend its code. The default is that of a
-// change which the journal refused.
-func asError(err error) *Error {
-	var wire *Error
-	var refusal promote.Refusal
-	switch {
-	case errors.As(err, &wire):
-		return wire
-	case errors.As(err, &refusal):
-		return &Error{Code: Refused, Message: "refused, nothing was changed", Reasons: refusal.Reasons}
-	case errors.Is(err, ErrUnknownOutcome):
-		return &Error{Code: UnknownOutcome, Message: err.Error(), Help: helpUnknown}
-	case errors.Is(err, ErrNoQuorum), errors.Is(err, ErrNotLeader):
-		return &Error{Code: NoQuorum, Message: err.Error(), Help: helpNoQuorum}
-	case errors.Is(err, journal.ErrStale):
-		return &Error{Code: Stale, Message: err.Error(), Help: helpStale}
-	case errors.Is(err, ErrNotFound):
-		return &Error{Code: NotFound, Message: err.Error()}
-	}
-	return &Error{Code: Refused, Message: err.Error()}
-}
+// internalError is for errors that are not refusals, for example a server that could not be asked.
+func internalError(err error) error { return control.Failure(err) }
 
-// internalError is for failures that are not refusals, for example a server that could not be asked.
-func internalError(err error) error {
-	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrNoQuorum) || errors.Is(err, ErrNotLeader) {
-		return err
-	}
-	var wire *Error
-	if errors.As(err, &wire) {
-		return err
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		return &Error{Code: Internal, Message: "it took too long: " + err.Error()}
-	}
-	return &Error{Code: Internal, Message: err.Error()}
-}
+func noProduct(name string, known []string) error { return control.NoProduct(name, known) }
 
 func badRequest(format string, args ...any) error {
 	return &Error{Code: BadRequest, Message: fmt.Sprintf(format, args...)}
-}
-
-func noProduct(name string, known []string) error {
-	has := "there are none yet: \"failoverd apply -f products.yaml\" adds them"
-	if len(known) > 0 {
-		has = "there is " + strings.Join(known, ", ")
-	}
-	return &Error{Code: NotFound, Message: fmt.Sprintf("there is no product %q", name), Help: has}
 }
 
 func writeError(w http.ResponseWriter, err error) {

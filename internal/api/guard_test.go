@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/apitest"
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -21,9 +22,10 @@ func TestAGuardSpeaksForItsOwnServer(t *testing.T) {
 	other := topology.Server{Name: "db2", Host: "10.0.0.2", Port: 3306, Seat: topology.Candidate}
 	b.Must(journal.Command{Inventory: &journal.Inventory{Chains: []topology.Chain{{Product: "shop", Policy: topology.DefaultPolicy(), Servers: []topology.Server{server, other}}}}})
 	b.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "shop", UUIDs: map[string]string{server.Name: own, other.Name: others}}})
-	guards := &api.Guards{}
+	service := control.New(b, control.Config{Clock: control.WallClock(time.Now)})
+	guards := service.Guards
 	serverTLS, clients := certificates(t)
-	client, err := api.NewClient([]string{serveTLS(t, serverTLS, api.NewHandler(b, api.Options{Guards: guards}))}, clients["guard"])
+	client, err := api.NewClient([]string{serveTLS(t, serverTLS, api.NewHandler(b, api.Options{Control: service}))}, clients["guard"])
 	require.NoError(t, err)
 
 	var refused *api.Error
@@ -36,7 +38,7 @@ func TestAGuardSpeaksForItsOwnServer(t *testing.T) {
 	_, err = client.Status(t.Context(), false)
 	assert.Error(t, err, "it learns nothing else")
 
-	assert.False(t, guards.End(t.Context(), server, "nobody is there"))
+	assert.Error(t, guards.Kill(t.Context(), server, "nobody is there"))
 	reply := make(chan api.GuardReply, 2)
 	go func() {
 		r, _ := client.Guard(t.Context(), api.GuardRequest{UUID: own})
@@ -45,8 +47,9 @@ func TestAGuardSpeaksForItsOwnServer(t *testing.T) {
 		reply <- r
 		_, _ = client.Guard(t.Context(), api.GuardRequest{UUID: own, Ended: true})
 	}()
-	require.Eventually(t, func() bool { return guards.Watched(server) }, 5*time.Second, time.Millisecond)
-	assert.True(t, guards.End(t.Context(), server, "it hangs"))
+	chain := b.State().Products["shop"].Chain
+	require.Eventually(t, func() bool { return len(guards.Guarded(chain)) > 0 }, 5*time.Second, time.Millisecond)
+	assert.NoError(t, guards.Kill(t.Context(), server, "it hangs"))
 	assert.Equal(t, api.GuardReply{End: true, Why: "it hangs"}, <-reply)
 	assert.True(t, (<-reply).End)
 	late, err := client.Guard(t.Context(), api.GuardRequest{UUID: own, Confirm: true})

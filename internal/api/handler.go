@@ -14,7 +14,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/follow/wire"
+	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/verify"
@@ -38,17 +40,15 @@ type Options struct {
 	// Peers asks the leader for what it alone knows, with this watcher's certificate. Without it only the leader answers
 	// role checks.
 	Peers *http.Client
-	// KeepLog saves transactions that a server cuts off its binary log, and returns where. Without it the server keeps them.
-	KeepLog KeepLogFunc
-	// Guards are those of the database servers; without them there is nobody to end a mysqld.
-	Guards *Guards
+	// Control decides on the requests. With nil the handler makes one for itself, which no controller hears.
+	Control *control.Service
 	// Publishable says why a config with these chains would be too long for web servers; nil when it is not.
 	Publishable func([]topology.Chain) error
 	// Now is time.Now unless a test says otherwise.
 	Now func() time.Time
 }
 
-// API answers requests. Run does what the leader does for the API without being asked.
+// API answers requests.
 type API struct {
 	http.Handler
 	handler *handler
@@ -57,15 +57,12 @@ type API struct {
 // handler is the API over a Backend.
 type handler struct {
 	backend  Backend
-	desk     *dumpServices
+	control  *control.Service
 	told     views.Told
 	met      *Certificates
-	audience *audience
 	notifier Notifier
 	verifier *verify.Service
 	peers    *http.Client
-	keepLog  KeepLogFunc
-	guards   *Guards
 	logger   hclog.Logger
 	now      func() time.Time
 
@@ -78,7 +75,8 @@ type handler struct {
 // NewHandler returns the API. The role in the client's certificate decides what is allowed. Without TLS everything is
 // allowed, but only on a loopback address.
 func NewHandler(b Backend, o Options) API {
-	h := &handler{backend: b, desk: newDesk(), met: o.Certificates, audience: newAudience(o.Feed), notifier: o.Notifier, peers: o.Peers, keepLog: o.KeepLog, guards: o.Guards, logger: o.Logger, now: o.Now, publishable: o.Publishable}
+	h := &handler{backend: b, control: o.Control, met: o.Certificates, notifier: o.Notifier, peers: o.Peers,
+		logger: o.Logger, now: o.Now, publishable: o.Publishable}
 	if h.logger == nil {
 		h.logger = hclog.NewNullLogger()
 	}
@@ -87,6 +85,10 @@ func NewHandler(b Backend, o Options) API {
 	}
 	if h.verifier = o.Verifier; h.verifier == nil {
 		h.verifier = &verify.Service{}
+	}
+	if h.control == nil {
+		feed, _ := o.Feed.(control.Feed)
+		h.control = control.New(b, control.Config{Clock: control.WallClock(h.now), Feed: feed})
 	}
 	mux := http.NewServeMux()
 	for _, r := range h.routes() {
@@ -98,13 +100,14 @@ func NewHandler(b Backend, o Options) API {
 	raw := func(pattern string, who access, next http.Handler) {
 		mux.Handle(pattern, h.guard(who, next))
 	}
-	raw("GET /metrics", readers, newMetrics(b, h.desk, h.met, h.audience, h.now, notifyMetrics{o.Notifier})) // so that no scraper holds a certificate that may change anything
+	// For readers, so that no scraper holds a certificate that may change anything.
+	raw("GET /metrics", readers, newMetrics(b, h.control.DumpServices, h.met, h.control.WebServers, h.now, notifyMetrics{o.Notifier}))
 	raw("GET /v1/openapi.json", people, http.HandlerFunc(describe))
 	raw("GET /v1/events", people, http.HandlerFunc(h.events))
 	raw("GET /livez", anybody, http.HandlerFunc(alive))
 	raw("GET /readyz", anybody, http.HandlerFunc(h.ready))
 	if o.Feed != nil {
-		raw(publish.FeedPath, readers, h.audience.listen(o.Feed, h.now))
+		raw(publish.FeedPath, readers, h.noteFollowers(o.Feed))
 	}
 	if o.Panel != nil {
 		raw("/", anybody, o.Panel)
@@ -114,12 +117,12 @@ func NewHandler(b Backend, o Options) API {
 		}))
 	}
 	// A page that an operator's browser shows must not be able to change anything here.
-	return API{heardOut(http.NewCrossOriginProtection().Handler(mux)), h}
+	return API{drainBody(http.NewCrossOriginProtection().Handler(mux)), h}
 }
 
-// heardOut reads the rest of a request after its answer. If a connection is closed with unread data, TCP resets it and
+// drainBody reads the rest of a request after its answer. If a connection is closed with unread data, TCP resets it and
 // the caller may lose the answer, for example the address of the leader.
-func heardOut(next http.Handler) http.Handler {
+func drainBody(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		next.ServeHTTP(w, r)
 		if r.Header.Get("Expect") == "" { // else it waits to be asked for its body
@@ -152,8 +155,11 @@ type route struct {
 	where   where
 	// atMost bounds the work; a long poll sets its own.
 	atMost time.Duration
-	handle func(ctx context.Context, c *call) (any, error)
+	handle handle
 }
+
+// handle returns the body of the answer, which counts only without an error.
+type handle func(ctx context.Context, c *call) (any, error)
 
 // call is one request, after access was granted.
 type call struct {
@@ -162,6 +168,13 @@ type call struct {
 	actor   string
 	via     string // the way by which the actor asks
 }
+
+func (c *call) caller() control.Caller {
+	return control.Caller{Actor: c.actor, Via: c.via, Guard: pki.Role(c.request.TLS) == pki.RoleGuard}
+}
+
+// product is the name in the request's path.
+func (c *call) product() string { return c.request.PathValue("product") }
 
 const (
 	quick   = 10 * time.Second
@@ -179,25 +192,25 @@ func (h *handler) routes() []route {
 		{"POST /v1/inventory", people, leaderOnly, 3 * quick, h.changeInventory},
 		{"GET /v1/products/{product}/explain", people, leaderFirst, quick, h.explain},
 		{"GET /v1/products/{product}/doctor", people, here, patient, h.doctor},
-		{"POST /v1/products/{product}/switchover", people, leaderOnly, quick, h.switchover},
+		{"POST /v1/products/{product}/switchover", people, leaderOnly, quick, planned(h.control.Switchover)},
 		{"DELETE /v1/products/{product}/switchover", people, leaderOnly, quick, h.cancelSwitchover},
-		{"POST /v1/products/{product}/raise", people, leaderOnly, quick, h.raise},
-		{"POST /v1/products/{product}/failover", people, leaderOnly, quick, h.failover},
-		{"POST /v1/products/{product}/maintenance", people, leaderOnly, quick, h.maintenance},
-		{"POST /v1/products/{product}/dead", people, leaderOnly, quick, h.dead},
-		{"POST /v1/products/{product}/rebuild", people, leaderOnly, quick, h.rebuild},
-		{"POST /v1/products/{product}/mode", people, leaderOnly, quick, h.mode},
-		{"POST /v1/products/{product}/pause", people, leaderOnly, quick, h.pause},
-		{"POST /v1/products/{product}/resume", people, leaderOnly, quick, h.resume},
+		{"POST /v1/products/{product}/raise", people, leaderOnly, quick, planned(h.control.Raise)},
+		{"POST /v1/products/{product}/failover", people, leaderOnly, quick, planned(h.control.Failover)},
+		{"POST /v1/products/{product}/maintenance", people, leaderOnly, quick, planned(h.control.Maintenance)},
+		{"POST /v1/products/{product}/dead", people, leaderOnly, quick, planned(h.control.Dead)},
+		{"POST /v1/products/{product}/rebuild", people, leaderOnly, quick, planned(h.rebuild)},
+		{"POST /v1/products/{product}/mode", people, leaderOnly, quick, acked(h.control.SetMode)},
+		{"POST /v1/products/{product}/pause", people, leaderOnly, quick, acked(h.control.Pause)},
+		{"POST /v1/products/{product}/resume", people, leaderOnly, quick, acked(h.resume)},
 		{"GET /v1/products/{product}/verify", people, leaderOnly, quick, h.readVerify},
 		{"POST /v1/products/{product}/verify", people, leaderOnly, quick, h.startVerify},
 		{"DELETE /v1/products/{product}/verify", people, leaderOnly, quick, h.cancelVerify},
 		{"POST /v1/products/{product}/snapshot", people, leaderOnly, quick, h.orderSnapshot},
 		{reportCopies, dumpers, leaderOnly, quick, h.reportCopies},
 		{reportRefill, dumpers, leaderOnly, quick, h.reportRefill},
-		{"POST /v1/products/{product}/copies/event", drillers, leaderOnly, quick, h.noteCopies},
+		{"POST /v1/products/{product}/copies/event", drillers, leaderOnly, quick, acked(h.control.NoteCopies)},
 		{"POST /v1/rewind", guards, leaderOnly, patient, h.rewind},
-		{waitGuard, guards, leaderOnly, guardWait + quick, h.stand},
+		{waitGuard, guards, leaderOnly, control.GuardPoll + quick, h.pollGuard},
 		{"GET /v1/brake", people, leaderFirst, quick, h.readBrake},
 		{"POST /v1/brake", people, leaderOnly, quick, h.setBrake},
 		{"POST /v1/adopt", people, here, patient, h.adopt},
@@ -282,7 +295,7 @@ func (h *handler) routed(w http.ResponseWriter, r *http.Request, to where) bool 
 			Help: "give its address too, with --endpoints"})
 		return false
 	}
-	writeError(w, &Error{Code: NoQuorum, Message: "no watcher leads at the moment, nothing was changed", Help: helpNoQuorum})
+	writeError(w, &Error{Code: NoQuorum, Message: "no watcher leads at the moment, nothing was changed", Help: control.HelpNoQuorum})
 	return false
 }
 

@@ -10,7 +10,7 @@ import (
 // health is what monitoring needs of the status. It is for every role, so that no monitoring host holds a certificate that
 // may change anything.
 func (h *handler) health(ctx context.Context, _ *call) (any, error) {
-	return healthOf(statusOf(ctx, h.backend, h.desk, h.met, h.audience, h.now(), Filter{})), nil
+	return healthOf(statusOf(ctx, h.backend, h.control.DumpServices, h.met, h.control.WebServers, h.now(), Filter{})), nil
 }
 
 // Health asks for what monitoring needs of the status. The rest of it is empty.

@@ -10,13 +10,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // newMetrics serves what the Backend knows at each scrape, in Prometheus' format.
-func newMetrics(b Backend, copies *dumpServices, met *Certificates, listening *audience, now func() time.Time, also ...prometheus.Collector) http.Handler {
+func newMetrics(b Backend, copies *control.DumpServices, met *Certificates, listening *control.WebServers, now func() time.Time, also ...prometheus.Collector) http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		&metrics{backend: b, desk: copies, certificates: met, audience: listening, now: now, since: now(), promotions: map[[2]string]float64{}, aborted: map[[2]string]float64{}, skipped: map[string]float64{}})
@@ -28,8 +29,8 @@ func newMetrics(b Backend, copies *dumpServices, met *Certificates, listening *a
 // missing from the other watchers' answers.
 type metrics struct {
 	backend  Backend
-	desk     *dumpServices
-	audience *audience
+	desk     *control.DumpServices
+	audience *control.WebServers
 	now      func() time.Time
 	since    time.Time // what ended before is not counted: a restart would look like failovers
 

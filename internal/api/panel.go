@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
@@ -94,7 +95,7 @@ func (h *handler) makeLink(ctx context.Context, c *call) (any, error) {
 	}
 	secret, until := rand.Text(), h.now().Add(linkLasts).UTC().Truncate(time.Second)
 	link := journal.Link{Hash: HashSecret(secret), Until: until, For: lasts,
-		Session: journal.Session{Name: bounded(strings.TrimSpace(ask.Name)), Role: ask.Role, Products: ask.Products, Way: "link"}}
+		Session: journal.Session{Name: control.Bounded(strings.TrimSpace(ask.Name)), Role: ask.Role, Products: ask.Products, Way: "link"}}
 	if _, err := h.commit(ctx, journal.Command{At: h.now(), Actor: c.actor, Via: c.via, Visit: &journal.Visit{Link: &link}}); err != nil {
 		return nil, err
 	}

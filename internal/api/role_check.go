@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -89,7 +90,7 @@ func (h *handler) checkWriter(ctx context.Context, c *call) (any, error) {
 	}
 	// A leader that was cut off, or frozen, may have been replaced, and then the master may be another.
 	if err := h.backend.Confirm(ctx); err != nil {
-		return nil, &Error{Code: NoQuorum, Message: fmt.Sprintf("%s cannot confirm that it still leads, so the writer may be another: %v", h.backend.ID(), err), Help: helpNoQuorum}
+		return nil, &Error{Code: NoQuorum, Message: fmt.Sprintf("%s cannot confirm that it still leads, so the writer may be another: %v", h.backend.ID(), err), Help: control.HelpNoQuorum}
 	}
 	return InRole{Product: p.Chain.Product, Server: server.Name, Role: "writer", Epoch: p.Chain.Epoch, Text: fmt.Sprintf("%s is the writer of %s", server.Name, p.Chain.Product)}, nil
 }
@@ -218,7 +219,7 @@ func notReader(p *journal.Product, sights *topology.Assessment, s topology.Serve
 func (h *handler) askLeader(ctx context.Context, r *http.Request) (any, error) {
 	id, address := h.backend.Leader()
 	unknown := func(format string, args ...any) error {
-		return &Error{Code: NoQuorum, Message: fmt.Sprintf("%s does not lead and cannot know who has which role: ", h.backend.ID()) + fmt.Sprintf(format, args...), Help: helpNoQuorum}
+		return &Error{Code: NoQuorum, Message: fmt.Sprintf("%s does not lead and cannot know who has which role: ", h.backend.ID()) + fmt.Sprintf(format, args...), Help: control.HelpNoQuorum}
 	}
 	switch {
 	case id == "" || id == h.backend.ID():

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/publish"
@@ -148,11 +149,11 @@ type ConfigStore struct {
 }
 
 // statusOf puts together what a Backend and the desk know. Products that vanish meanwhile are left out.
-func statusOf(ctx context.Context, b Backend, copies *dumpServices, met *Certificates, listening *audience, now time.Time, wanted Filter) Status {
+func statusOf(ctx context.Context, b Backend, copies *control.DumpServices, met *Certificates, listening *control.WebServers, now time.Time, wanted Filter) Status {
 	state := b.State()
-	s := Status{Watcher: b.ID(), Leads: b.IsLeader(), Term: b.Term(), Entries: b.Entries(), Watchers: b.Watchers(), Products: []Product{}, Brake: brakeOf(state, now), Expiring: met.ending(now), Refusing: listening.refusing(now)}
+	s := Status{Watcher: b.ID(), Leads: b.IsLeader(), Term: b.Term(), Entries: b.Entries(), Watchers: b.Watchers(), Products: []Product{}, Brake: brakeOf(state, now), Expiring: met.ending(now), Refusing: listening.Refusing(now)}
 	if s.Leads {
-		s.Followers = listening.followers(now).count(now)
+		s.Followers = listening.Count(now)
 	}
 	s.Leader.ID, s.Leader.API = b.Leader()
 	s.Head.Version, s.Head.KeyID = state.Head.Version, publish.SignedBy(state.Head.Body)
@@ -176,8 +177,8 @@ func statusOf(ctx context.Context, b Backend, copies *dumpServices, met *Certifi
 		p := productOf(live, state.Products[name].Open)
 		p.Scheduled, p.Verification = state.Products[name].Scheduled, comparisonOf(state.Products[name].Verification)
 		if s.Leads { // a watcher that led before has old reports
-			p.Copies = copies.copies(name, now)
-			p.Refill = copies.refills.stateOf(name, p.Copies, now)
+			p.Copies = copies.Copies(name, now)
+			p.Refill = copies.Refill(live, now)
 		}
 		if !wanted.fits(p) {
 			continue

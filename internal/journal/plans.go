@@ -144,7 +144,7 @@ func (p *Product) effect(step promote.Step, note promote.Note, at time.Time) {
 			if s.Name != step.Server {
 				return
 			}
-			s.Standing, s.Why, s.Until = step.Standing, step.Why, step.Until
+			s.Standing, s.Why, s.Until, s.Restoring = step.Standing, step.Why, step.Until, step.Restoring
 			switch step.Standing {
 			case topology.In:
 				s.CloneMark, s.Doubt, s.Harmless, s.Real = "", topology.GTIDSet{}, topology.GTIDSet{}, topology.GTIDSet{}

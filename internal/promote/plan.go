@@ -102,6 +102,8 @@ type Step struct {
 	Standing topology.Standing `json:"standing,omitempty"`
 	Why      string            `json:"why,omitempty"`
 	Until    time.Time         `json:"until,omitzero"`
+	// Restoring, in a standing step, orders a restore: see topology.Server. Every other standing step ends that order.
+	Restoring string `json:"restoring,omitempty"`
 	// Servers is the new seating of a seats step.
 	Servers []topology.Server `json:"servers,omitempty"`
 	// Lenient steps are given up after one failed try, noted, and left to the repair rules.

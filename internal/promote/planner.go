@@ -53,6 +53,7 @@ var planners = map[topology.Action]func(*topology.Assessment, topology.Verdict) 
 	topology.Publish:    planPublish,
 	topology.Raise:      planRaise,
 	topology.Rebuild:    planRebuild,
+	topology.Restore:    planRefill,
 }
 
 func planReopen(p *topology.Assessment, v topology.Verdict) Plan {

@@ -2,15 +2,22 @@ package promote
 
 import "github.com/failoverd/failoverd/internal/topology"
 
-// ForRefill plans what comes before an empty server is filled from a copy in an object store: it leaves rotation, so that
-// nobody uses it while it is half full, and forgets the source that it had.
-func ForRefill(c topology.Case, r topology.Refill) *Plan {
-	plan := Plan{Kind: Quarantine, Product: c.Chain.Product, Epoch: c.Chain.Epoch, Rule: topology.RuleServerRebuild, Actor: "failoverd", Target: r.Server,
-		Why: r.Server + " has no data, and is filled from a copy in an object store: " + r.Why}
-	if s, _ := c.Chain.Server(r.Server); s.Standing != topology.Quarantined {
-		plan.Steps = append(plan.Steps, Step{Goal: Standing, Server: r.Server, Standing: topology.Quarantined, Why: plan.Why}, Step{Goal: Published})
+// planRefill plans what comes before and after the dump service restores a backup into an empty server. Before, the server
+// leaves rotation, so that nobody uses it while it is half full, and forgets its source; the last step is the order. No
+// plan is open during the restore, which may take hours.
+func planRefill(p *topology.Assessment, v topology.Verdict) Plan {
+	if _, stage := p.RefillStage(); stage == topology.RefillDone {
+		return Plan{Kind: Maintain, Target: v.Server, Steps: []Step{
+			{Goal: Standing, Server: v.Server, Standing: topology.Out, Why: "was restored from snapshot " + p.Backups.Restored}}}
 	}
-	plan.Steps = append(plan.Steps, Step{Goal: Detached, Server: r.Server})
-	plan.Commit = len(plan.Steps)
-	return &plan
+	plan := Plan{Kind: Quarantine, Target: v.Server}
+	quarantine := Step{Goal: Standing, Server: v.Server, Standing: topology.Quarantined, Why: v.Why}
+	if s, _ := p.Chain.Server(v.Server); s.Standing != topology.Quarantined {
+		plan.Steps = append(plan.Steps, quarantine)
+	}
+	facts, _ := p.Facts(v.Server)
+	order := quarantine
+	order.Restoring = facts.UUID
+	plan.Steps = append(plan.Steps, Step{Goal: Published}, Step{Goal: Detached, Server: v.Server}, order)
+	return plan
 }

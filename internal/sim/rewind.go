@@ -1,28 +1,34 @@
 package sim
 
 import (
+	"context"
 	"math/rand/v2"
 	"time"
 
+	requests "github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // As "failoverd rewind" has them.
 const (
-	rewindWait   = 15 * time.Second
-	rewindEvery  = 200 * time.Millisecond
-	rewindDialed = time.Second // an endpoint that does not answer
+	rewindWait  = 15 * time.Second
+	rewindEvery = 200 * time.Millisecond
 )
 
 // setUpRewind decides which servers are rewound before they start: none in half of the worlds, most in the others. The
-// dice are others than those of the world, so that worlds without it stay as they were. Tests that aim at a point of a promotion have none.
+// dice are others than those of the world, so that worlds without it stay as they were. Tests that aim at a point of a promotion
+// have none. In two of three such worlds these servers have guards too.
 func (w *World) setUpRewind(seed uint64) {
 	dice := rand.New(rand.NewPCG(seed, 0x726577696e64))
 	if !w.opts.Rewind && (dice.IntN(2) == 0 || w.opts.at != nil) {
 		return
 	}
+	guards := dice.IntN(3) > 0
 	for _, s := range w.servers {
 		s.rewinds = w.opts.Rewind || dice.IntN(4) > 0
+		if s.rewinds && (w.opts.Rewind || guards) {
+			w.after(100*time.Millisecond, func() { s.pollGuard(requests.GuardRequest{}) })
+		}
 	}
 }
 
@@ -43,30 +49,6 @@ func (s *server) commitMore() {
 		s.commit(x)
 	}
 	s.conns = conns
-}
-
-// guard ends a master that hangs, in half of all cases and at any time from then on, whether a failover follows or not. The
-// leader orders this in fewer cases.
-func (s *server) guard() {
-	w := s.w
-	if !s.rewinds || s.closed || w.raft == nil || w.oracle.harmless || w.chance(2) {
-		return
-	}
-	boot := s.boot
-	w.after(w.between(time.Second, 8*time.Second), func() {
-		if s.boot != boot || !s.frozen || s.doomed {
-			return
-		}
-		w.note("ended by its guard", s.id, 0, 0)
-		s.kill(false)
-		try := s.tries
-		w.after(w.between(50*time.Millisecond, time.Second), func() {
-			if s.tries == try && !s.gone {
-				s.start()
-			}
-		})
-		w.linksChanged()
-	})
 }
 
 // rewinding is one run of "failoverd rewind": the server does not run, and starts when it is over.
@@ -136,12 +118,12 @@ func (r *rewinding) boots() {
 
 // settle asks until the answer is known.
 func (r *rewinding) settle() {
-	r.ask(rewindCall{}, func(a rewindAnswer) {
+	r.ask(requests.RewindRequest{}, func(a requests.RewindReply, err error) {
 		switch {
-		case !a.failed && !a.again && a.cut.Empty():
+		case err == nil && !a.Again && a.Cut.Empty():
 			r.boots()
-		case !a.failed && !a.again:
-			r.save(a.cut)
+		case err == nil && !a.Again:
+			r.save(a.Cut)
 		case r.w.now+rewindEvery > r.until:
 			r.boots()
 		default:
@@ -158,10 +140,10 @@ func (r *rewinding) save(cut topology.GTIDSet) {
 		r.boots()
 		return
 	}
-	var told func(rewindAnswer)
-	told = func(a rewindAnswer) {
+	var told func(requests.RewindReply, error)
+	told = func(a requests.RewindReply, err error) {
 		switch {
-		case a.saved:
+		case a.Saved != "":
 			stall := r.w.between(0, 20*time.Millisecond)
 			if r.w.chance(10) {
 				stall = r.w.between(0, 20*time.Second)
@@ -170,47 +152,27 @@ func (r *rewinding) save(cut topology.GTIDSet) {
 				r.s.cut(at, cut)
 				r.then(r.w.between(0, 100*time.Millisecond), r.boots)
 			})
-		case a.unsaved:
+		case a.Unsaved != "":
 			r.s.kept = r.s.kept.Union(cut)
-			r.then(r.w.between(0, 20*time.Millisecond), func() { r.ask(rewindCall{cut: cut, kept: true}, told) })
-		case a.again && !a.failed:
+			r.then(r.w.between(0, 20*time.Millisecond), func() { r.ask(requests.RewindRequest{Cut: cut, Kept: "its disk"}, told) })
+		case a.Again && err == nil:
 			r.settle()
 		default:
 			r.boots()
 		}
 	}
-	r.ask(rewindCall{cut: cut}, told)
+	r.ask(requests.RewindRequest{Cut: cut, Log: []byte("events")}, told)
 }
 
-// ask sends a question to the leading watcher and has told called with its answer.
-func (r *rewinding) ask(c rewindCall, told func(rewindAnswer)) {
-	w, s, over := r.w, r.s, false
-	c.server, c.held = s, s.logged.gtids(s.purged)
-	finish := func(a rewindAnswer) {
-		if !over {
-			over = true
-			r.then(0, func() { told(a) })
-		}
-	}
-	failed := func() { finish(rewindAnswer{failed: true}) }
-	w.after(r.until-w.now, failed)
-	x := w.raft.leader
-	if x == nil || w.isCut(s.node(), x.node()) || w.isCut(x.node(), s.node()) {
-		w.after(rewindDialed, failed)
-		return
-	}
-	w.after(w.latency(), func() {
-		if !x.alive {
-			failed()
-			return
-		}
-		x.run(func() {
-			x.answerRewind(c, func(a rewindAnswer) {
-				if !w.isCut(x.node(), s.node()) {
-					w.after(w.latency(), func() { finish(a) })
-				}
-			})
-		})
+// ask sends a request to the leading watcher and has told called with its answer.
+func (r *rewinding) ask(ask requests.RewindRequest, told func(requests.RewindReply, error)) {
+	w, s := r.w, r.s
+	ask.UUID, ask.Held = uuids[s.origin], s.logged.gtids(s.purged)
+	send(w, s.node(), max(r.until-w.now, 0), func(ctx context.Context, x *simWatcher) (requests.RewindReply, error) {
+		return x.service.Rewind(ctx, s.caller(), ask)
+	}, func(reply requests.RewindReply, err error) {
+		w.explain("rewind of %s: %s (%v)", s.info.Name, reply.Why, err)
+		r.then(0, func() { told(reply, err) })
 	})
 }
 

@@ -88,6 +88,8 @@ func (s *Stats) add(o Stats) {
 	s.Elections += o.Elections
 	s.Waits += o.Waits
 	s.Rewinds += o.Rewinds
+	s.Kills += o.Kills
+	s.Restores += o.Restores
 	s.Losses += o.Losses
 	s.Twice += o.Twice
 	s.Simulated += o.Simulated

@@ -229,7 +229,6 @@ func (s *server) freeze() {
 	s.w.note("freeze", s.id, 0, 0)
 	s.w.stats.Losses++
 	s.commitMore()
-	s.guard()
 	s.frozen, s.outSince = true, s.w.now
 	s.w.linksChanged()
 }

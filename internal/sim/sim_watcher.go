@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	requests "github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/views"
@@ -42,7 +43,8 @@ type simWatcher struct {
 	owner      int // of its sessions: a new one for each term
 	sessions   [maxServers]*session
 	proc       *proc
-	calls      []*proc // of servers that ask it before they start
+	calls      []*proc // requests that it is answering
+	service    *requests.Service
 	controller *watcher.Controller
 	ticket     int
 	ticking    *term
@@ -86,6 +88,7 @@ func (x *simWatcher) start() {
 	}
 	x.alive, x.paused = true, false
 	x.life++
+	x.service = newService(x)
 	x.backlog, x.lacks = nil, topology.Backlogs{}
 	x.heard, x.asking = [3]heard{}, [3]bool{}
 	x.told, x.answers = &views.Told{}, [3]views.Answer{}
@@ -167,7 +170,7 @@ func (x *simWatcher) lead(termNo int) {
 			x.forgetOld()
 			tick := &term{parent: t}
 			x.ticking = tick
-			x.guard(tick)
+			x.watchUrgent(tick)
 			again, _ := controller.Tick(tick)
 			x.ticking = nil
 			if again {
@@ -175,7 +178,7 @@ func (x *simWatcher) lead(termNo int) {
 			}
 			x.ticket = p.ticket()
 			x.dozes = x.w.calm(x)
-			pause := probeEvery
+			pause := controller.NextTick(probeEvery)
 			if x.dozes {
 				pause = calmEvery
 			}
@@ -205,8 +208,8 @@ func (x *simWatcher) wakeController() {
 	}
 }
 
-// guard ends a tick that is busy with a plan when something more urgent comes up.
-func (x *simWatcher) guard(tick *term) {
+// watchUrgent ends a tick that is busy with a plan when something more urgent comes up.
+func (x *simWatcher) watchUrgent(tick *term) {
 	x.w.after(watcher.ExchangeEvery, func() {
 		if x.ticking != tick || tick.Err() != nil {
 			return
@@ -215,7 +218,7 @@ func (x *simWatcher) guard(tick *term) {
 			tick.cancel(errUrgent)
 			return
 		}
-		x.guard(tick)
+		x.watchUrgent(tick)
 	})
 }
 

@@ -90,6 +90,3 @@ func (v simWorld) Save(ctx context.Context, product string, server topology.Serv
 	}
 	return "errant/" + product + "/" + server.Name, nil
 }
-
-// Kill implements promote.World.
-func (v simWorld) Kill(context.Context, topology.Server, string) error { return promote.ErrUnreachable }

@@ -14,6 +14,7 @@ var unmended = []fault{
 	{"a filter set at run time", false, filterAtRunTime}, // with a lost disk besides, the rows are nowhere
 	{"an unknown acker", false, strangerAcknowledges},
 	{"candidate's disk lost", true, replicaEmptied},
+	{"an empty disk, and no donor", false, noDonor},
 }
 
 // served within these, a chain's writes were away for no longer than they must.

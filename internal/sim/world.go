@@ -100,6 +100,8 @@ type Stats struct {
 	Losses, Twice int
 	// Rewinds counts how often a server cut the end of its binary log off.
 	Rewinds int
+	// Kills counts the servers that a guard killed, Restores those that got their data from a backup.
+	Kills, Restores int
 	// Waits counts the runs that end waiting for a server.
 	Waits     int
 	Simulated time.Duration

@@ -32,6 +32,8 @@ type Case struct {
 	// Refilling is the server that a dump service fills from a copy in an object store at the moment, empty for none. It
 	// ends that within seconds once a server can be copied.
 	Refilling string `json:"refilling,omitempty"`
+	// Backups is what the leader knows of the product's dump service.
+	Backups Backups `json:"backups,omitzero"`
 	// Guarded are the servers whose guard waits for the leader's orders, or did a moment ago.
 	Guarded []string `json:"guarded,omitempty"`
 	// Overwrite is the server whose data a person wants replaced, even if it is foreign.

@@ -56,6 +56,8 @@ type Server struct {
 	// CloneMark is the clone that it had received before its rebuild began, "none"
 	// for none, empty while no rebuild is due.
 	CloneMark string `json:"cloneMark,omitempty" yaml:"-"`
+	// Restoring is the server_uuid of the data directory into which the dump service may restore a backup, empty for none.
+	Restoring string `json:"restoring,omitempty" yaml:"-"`
 	// Promote says whether it should become the master; empty is neutral.
 	Promote Preference `json:"promote,omitempty" yaml:"promote"`
 	// Barred are the roles that the requirements denied it when it was last seen.
@@ -79,6 +81,7 @@ const (
 // WithFindingsOf returns the server with what the journal has learnt about the data and link of known.
 func (s Server) WithFindingsOf(known Server) Server {
 	s.Doubt, s.Harmless, s.Real, s.CloneMark = known.Doubt, known.Harmless, known.Real, known.CloneMark
+	s.Restoring = known.Restoring
 	s.Barred, s.Suspect, s.LinkTLS = known.Barred, known.Suspect, known.LinkTLS
 	return s
 }

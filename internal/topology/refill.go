@@ -3,6 +3,8 @@ package topology
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"time"
 )
 
 // Refill is about a server that needs other data while no server can be copied: a copy in an object store can take
@@ -49,6 +51,109 @@ func (p *Assessment) Refill() (Refill, bool) {
 		return r, true
 	}
 	return Refill{}, false
+}
+
+// Backups is what the leader knows of a product's dump service, for automatic restores.
+type Backups struct {
+	// Ready says that a dump service reports and has a backup.
+	Ready bool `json:"ready,omitempty"`
+	// NoDonorFor is how long this leader has seen no server that could be cloned.
+	NoDonorFor Duration `json:"noDonorFor,omitempty"`
+	// MayHaveOrder says that the service may still act on an order, of this leader or of the one before.
+	MayHaveOrder bool `json:"mayHaveOrder,omitempty"`
+	// Server and UUID are those of the restore that the service reports on. Running says that it is at work, and Restored
+	// names the snapshot once it is done.
+	Server   string `json:"server,omitempty"`
+	UUID     string `json:"uuid,omitempty"`
+	Running  bool   `json:"running,omitempty"`
+	Restored string `json:"restored,omitempty"`
+}
+
+const (
+	// refillAfter is how long there must have been no donor before a backup, which is older, takes its place. A failover
+	// and most restarts are over by then.
+	refillAfter = Duration(15 * time.Second)
+	// RestoreOrderLasts is longer than a dump service goes on with a restore after it last heard the order.
+	RestoreOrderLasts = Duration(8 * time.Second)
+)
+
+// Restore is the action of the rule server-refill.
+const Restore Action = "restore"
+
+// RefillStage is how far an automatic restore is.
+type RefillStage int
+
+// The stages, in their order. The rule server-refill fits at RefillDue and at RefillDone.
+const (
+	RefillNone    RefillStage = iota
+	RefillDue                 // a plan takes the server out of rotation and puts the order into the journal
+	RefillOrdered             // the dump service gets the order
+	RefillDone                // a plan ends the quarantine, and the server rejoins like any that was away
+)
+
+// RefillStage says which server is restored from a backup without a person, and what comes next for it.
+func (p *Assessment) RefillStage() (Refill, RefillStage) {
+	b := p.Backups
+	if b.Restored != "" && p.restoreReported(b.Server) {
+		seen := p.seen[b.Server]
+		may, _ := p.Chain.MayAct(p.Now, Rebuild)
+		if f := seen.facts; may && !f.Open() && f.Link == nil && !f.Executed.Empty() && seen.server.Restoring == f.UUID {
+			return Refill{Server: b.Server}, RefillDone
+		}
+		return Refill{}, RefillNone
+	}
+	if !b.Ready || b.NoDonorFor < refillAfter {
+		return Refill{}, RefillNone
+	}
+	r, found := p.Refill()
+	if !found || r.Against != "" && !r.Resumes {
+		return Refill{}, RefillNone
+	}
+	switch seen := p.seen[r.Server]; {
+	case !r.Prepare && seen.server.Restoring == seen.facts.UUID:
+		return r, RefillOrdered
+	case r.Against == "" || p.restoreReported(r.Server): // a leader of an earlier release gave its order without the journal
+		return r, RefillDue
+	}
+	return Refill{}, RefillNone
+}
+
+// restoreReported says that the dump service reports on the present data directory of this quarantined server.
+func (p *Assessment) restoreReported(name string) bool {
+	seen := p.seen[name]
+	return name == p.Backups.Server && seen.up() && seen.facts != nil && seen.facts.UUID == p.Backups.UUID &&
+		seen.server.Standing == Quarantined
+}
+
+func serverRefill(p *Assessment) (found, bool) {
+	switch r, stage := p.RefillStage(); stage {
+	case RefillDue:
+		return found{server: r.Server, why: fmt.Sprintf("%s has no data and is restored from a backup: %s", r.Server, r.Why)}, true
+	case RefillDone:
+		return found{server: r.Server, why: fmt.Sprintf("the dump service restored snapshot %s into %s", p.Backups.Restored, r.Server)}, true
+	}
+	return found{}, false
+}
+
+// OrdersRestore says that the journal has the order to restore a backup into one of the servers.
+func (c Chain) OrdersRestore() bool {
+	return slices.ContainsFunc(c.Servers, func(s Server) bool { return s.Restoring != "" })
+}
+
+// BeingRestored is the value of Refilling. A donor that comes back ends the order, but the dump service hears of that
+// only later, and may have begun without having said so: a clone waits for that long.
+func (c Case) BeingRestored() string {
+	if c.Backups.Running {
+		return c.Backups.Server
+	}
+	for _, s := range c.Chain.Servers {
+		if s.Restoring != "" && c.Backups.MayHaveOrder {
+			if donor, _ := c.Digest().Donor(s.Name); donor != "" {
+				return s.Name
+			}
+		}
+	}
+	return ""
 }
 
 // isNew says that the server has a new data directory: it holds nothing but what it wrote there itself, such as accounts.

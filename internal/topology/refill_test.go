@@ -94,3 +94,46 @@ func TestRefill(t *testing.T) {
 		})
 	}
 }
+
+func TestRefillStage(t *testing.T) {
+	ordered := func(c *Case) { c.Chain.Servers[2].Restoring = uuidOf(7) }
+	hasData := func(c *Case) { c.Views[0].Sightings["c"].Facts.Executed = GTIDSpan(uuidOf(0), 1, 5) }
+	reported := func(c *Case) { c.Backups.Server, c.Backups.UUID = "c", uuidOf(7) }
+	restored := func(c *Case) { hasData(c); reported(c); c.Backups.Restored = "S" }
+	newDisk := func(c *Case) { c.Views[0].Sightings["c"].Facts.UUID = uuidOf(8) }
+	paused := func(c *Case) { c.Chain.Pause = &Pause{} }
+	expect := func(name string, want RefillStage, changes ...func(*Case)) {
+		c := deserted()
+		c.Backups = Backups{Ready: true, NoDonorFor: refillAfter}
+		for _, change := range changes {
+			change(&c)
+		}
+		_, got := c.Digest().RefillStage()
+		assert.Equal(t, want, got, name)
+		assert.Equal(t, want == RefillDue || want == RefillDone, Judge(c).Rule == RuleServerRefill, name)
+	}
+	expect("the journal comes first", RefillDue)
+	expect("there is no backup", RefillNone, func(c *Case) { c.Backups.Ready = false })
+	expect("a donor may be back soon", RefillNone, func(c *Case) { c.Backups.NoDonorFor-- })
+	expect("the journal has the order", RefillOrdered, ordered)
+	expect("the order was for another disk", RefillDue, func(c *Case) { c.Chain.Servers[2].Restoring = uuidOf(6) })
+	expect("a pause stops it", RefillNone, ordered, paused)
+	expect("it goes on while the binary log is replayed", RefillOrdered, ordered, hasData)
+	expect("data that no restore brought", RefillNone, hasData)
+	expect("an earlier release began it", RefillDue, hasData, reported)
+	expect("it is restored", RefillDone, ordered, restored)
+	expect("a report ends no quarantine without an order", RefillNone, restored)
+	expect("the report is about another disk", RefillNone, ordered, restored, newDisk)
+}
+
+func TestACloneWaitsUntilARestoreHasEnded(t *testing.T) {
+	c := deserted()
+	c.Chain.Servers[2].Restoring, c.Backups.MayHaveOrder = uuidOf(7), true
+	assert.Empty(t, c.BeingRestored(), "a person may do what the dump service does not")
+	seeing(&c, "a", Sighting{Contact: Answered, Facts: &Facts{UUID: uuidOf(0), Version: "9.7.4", Executed: c.Chain.HighWater}})
+	assert.Equal(t, "c", c.BeingRestored(), "it may have begun a moment ago")
+	c.Backups = Backups{Server: "c", Running: true}
+	assert.Equal(t, "c", c.BeingRestored())
+	c.Backups.Running = false
+	assert.Empty(t, c.BeingRestored())
+}

@@ -49,6 +49,7 @@ const (
 	RuleCandidateLost        RuleName = "candidate-lost"
 	RuleCandidateSameZone    RuleName = "candidate-same-zone"
 	RuleServerRebuild        RuleName = "server-rebuild"
+	RuleServerRefill         RuleName = "server-refill"
 	RuleAckerBehind          RuleName = "acker-behind"
 	RuleCommitsStalled       RuleName = "commits-stalled"
 	RuleWritesStalled        RuleName = "writes-stalled"

@@ -22,6 +22,10 @@ var Rules = []Rule{
 	{Name: RuleFenceUnfinished, Action: Fence,
 		Why:  "A server is still in offline mode, because its fence was started and not finished.",
 		when: fenceUnfinished},
+	{Name: RuleServerRefill, Action: Restore,
+		Why: "A server is empty, and for 15 seconds no server could be cloned. It leaves rotation, the dump service restores " +
+			"the newest backup into it, and then it may rejoin.",
+		when: serverRefill},
 	{Name: RuleMasterMissingData, Action: Alert, Severity: Critical, AboutMaster: true,
 		Title:          "master dead, writes are missing",
 		BlocksFailover: "acknowledged writes would be lost",

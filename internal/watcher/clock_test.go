@@ -51,6 +51,10 @@ func (s *stillLife) Product(string) (journal.Product, bool) {
 	return journal.Product{Chain: s.c.Chain}, true
 }
 
+func (s *stillLife) Guarded(topology.Chain) []string { return s.c.Guarded }
+
+func (s *stillLife) Backups(string) topology.Backups { return s.c.Backups }
+
 func (s *stillLife) Watchers() int { return s.c.Watchers }
 
 func (s *stillLife) Views(context.Context, string, bool) []topology.View { return s.c.Views }

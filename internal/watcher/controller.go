@@ -28,6 +28,10 @@ type Environment interface {
 	Views(ctx context.Context, product string, look bool) []topology.View
 	// Published says whether the newest published document shows the chain as it is.
 	Published(chain topology.Chain) bool
+	// Guarded names the servers whose guards can be given an order.
+	Guarded(chain topology.Chain) []string
+	// Backups is what the product's dump service reported.
+	Backups(product string) topology.Backups
 	// Propose commits a command. Errors: journal.ErrStale when the state changed in the meantime
 	// and nothing changed; others mean that the outcome is unknown.
 	Propose(ctx context.Context, c journal.Command) error
@@ -63,7 +67,12 @@ type Controller struct {
 	status      atomic.Pointer[Status]
 	mark        atomic.Pointer[mark] // highWater, for other goroutines
 	guarded     atomic.Pointer[guarded]
-	refilling   atomic.Value // a server's name
+
+	began         time.Time
+	donorAt       atomic.Pointer[time.Time] // when a server could last have been cloned, or this controller began
+	donorSoughtAt time.Time
+	silentSince   time.Time // of a master with a guard, zero while it answers
+	hurries       bool      // see noteSilence
 }
 
 // guarded is what the tick that is under way judged an open plan with, for Urgent.
@@ -109,6 +118,8 @@ type Status struct {
 func NewController(product string, around Environment, say func(Event)) *Controller {
 	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), resting: map[string]rest{}, settled: map[string]bool{}}
 	m.setHighWater(topology.GTIDSet{})
+	m.began = m.settledAt
+	m.donorAt.Store(&m.began)
 	return m
 }
 
@@ -143,11 +154,13 @@ func (m *Controller) Tick(ctx context.Context) (again bool, err error) {
 		return false, nil
 	}
 	if p.Open != nil {
+		m.hurries = false
 		return m.resume(ctx, p)
 	}
 	c := m.look(ctx, p, false)
 	v := c.Judge()
-	if v.Action != topology.None && v.Action != topology.Alert {
+	m.noteSilence(c, v)
+	if m.hurries || v.Action != topology.None && v.Action != topology.Alert {
 		// What is worth an effect is worth a fresh look by everybody.
 		c = m.look(ctx, p, true)
 		v = c.Judge()
@@ -261,13 +274,17 @@ func (m *Controller) statusVerdict(c *topology.Assessment, v topology.Verdict) (
 
 // Gather puts together what there is to judge one product by.
 func Gather(ctx context.Context, around Environment, p journal.Product, anew bool) topology.Case {
-	return topology.Case{
+	c := topology.Case{
 		Chain:     p.Chain,
 		Watchers:  around.Watchers(),
 		Views:     around.Views(ctx, p.Chain.Product, anew),
 		Now:       around.Now(),
 		Published: p.Chain.Mode != topology.Auto || around.Published(p.Chain),
+		Guarded:   around.Guarded(p.Chain),
+		Backups:   around.Backups(p.Chain.Product),
 	}
+	c.Refilling = c.BeingRestored()
+	return c
 }
 
 // gather is Gather for a controller, which knows when it last changed something.
@@ -286,6 +303,7 @@ func (m *Controller) look(ctx context.Context, p journal.Product, anew bool) *to
 	})
 	c := gathered.Digest()
 	m.learnHighWater(c)
+	m.noteDonor(c)
 	m.Measure(&c.Case)
 	return c
 }
@@ -326,14 +344,12 @@ func (m *Controller) setHighWater(set topology.GTIDSet) {
 }
 
 // Measure puts into a case what the master was seen to have committed, which is
-// fresher than the journal's mark, and how long that is known; and which server is being filled. Any goroutine may ask.
+// fresher than the journal's mark, and how long that is known; and which server is being restored.
+// Any goroutine may ask.
 func (m *Controller) Measure(c *topology.Case) {
 	m.mark.Load().measure(c)
-	c.Refilling, _ = m.refilling.Load().(string)
+	m.measureBackups(c)
 }
-
-// Refilling tells which server a dump service fills, empty for none. Any goroutine may say so.
-func (m *Controller) Refilling(server string) { m.refilling.Store(server) }
 
 func (known *mark) measure(c *topology.Case) {
 	c.Chain.HighWater, c.MarkAge = c.Chain.HighWater.Union(known.set), topology.Duration(max(c.Now.Sub(known.since), 1))

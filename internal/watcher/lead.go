@@ -147,7 +147,7 @@ func (w *Watcher) think(term context.Context, controller *Controller, wake chan 
 		if p, _ = w.machine.product(controller.product); p.Open == nil {
 			every = w.probers.pace.leave(verdict, every)
 		}
-		next := waits.next(verdict, every)
+		next := controller.NextTick(waits.next(verdict, every))
 		w.probers.pace.rest(term, wake, w.probers.pace.next(turn, next), waits == 0) // a chain that is suspected is why the others wait
 	}
 }
@@ -160,19 +160,19 @@ var errUrgent = errors.New("something more urgent came up")
 func (w *Watcher) tick(term context.Context, controller *Controller) (again bool, err error) {
 	ctx, cancel := context.WithCancelCause(term)
 	defer cancel(nil)
-	defer time.AfterFunc(guardEvery, func() {
+	defer time.AfterFunc(urgentEvery, func() {
 		for ctx.Err() == nil {
 			if controller.Urgent(ctx, &around{w, nil}) {
 				cancel(errUrgent)
 			}
-			pause(ctx, guardEvery)
+			pause(ctx, urgentEvery)
 		}
 	}).Stop()
 	return controller.Tick(ctx)
 }
 
-// guardEvery is how often a tick that takes long is looked after.
-const guardEvery = 250 * time.Millisecond
+// urgentEvery is how often a tick that takes long is looked after.
+const urgentEvery = 250 * time.Millisecond
 
 func (w *Watcher) logEvent(e Event) {
 	if e.Warn {
@@ -218,7 +218,9 @@ func (a *around) Before(ctx context.Context, p journal.Product) error {
 	return a.w.cfg.Before(ctx, p)
 }
 
-func (a *around) World(chain topology.Chain) promote.World { return chainWorld{a.world, chain.Epoch} }
+func (a *around) World(chain topology.Chain) promote.World {
+	return chainWorld{a.world, a.w.guards, chain.Epoch}
+}
 
 // Views asks everybody at once for a fresh look, or takes what was last heard. While
 // fewer than a majority answer the questions that are asked all the time, nothing can be

@@ -81,6 +81,8 @@ type Watcher struct {
 	node      Node
 	exchange  *exchange
 	stalls    *stall.Detector
+	guards    Guards
+	dumps     DumpServices
 
 	failovers  sync.Mutex // held while one is proposed
 	announcing *semaphore.Weighted
@@ -232,18 +234,9 @@ func (w *Watcher) Case(ctx context.Context, product string, look bool) (topology
 	c := Gather(ctx, &around{w, nil}, p, look)
 	if leads {
 		known.measure(&c)
-		c.Refilling, _ = m.refilling.Load().(string)
+		m.measureBackups(&c)
 	}
 	return c, nil
-}
-
-// Refilling tells which server of a product a dump service fills from a copy, empty for none: no other is copied to it.
-func (w *Watcher) Refilling(product, server string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if m, leads := w.controllers[product]; leads {
-		m.Refilling(server)
-	}
 }
 
 // Propose commits a command, and returns the number of the plan that was accepted by it, 0

@@ -27,6 +27,7 @@ func newWorld(open func(topology.Server) promote.Server, publish func(context.Co
 // chainWorld is the world as the plan of one chain sees it.
 type chainWorld struct {
 	*world
+	Guards
 	epoch uint64
 }
 
@@ -89,6 +90,3 @@ func (w *world) close() {
 	}
 	w.servers = map[string]promote.Server{}
 }
-
-// Kill implements promote.World.
-func (w *world) Kill(context.Context, topology.Server, string) error { return promote.ErrUnreachable }

@@ -49,9 +49,6 @@ type Backend struct {
 	// Settles makes every server be as the journal has it, whatever See was told.
 	Settles bool
 
-	// Filled is what Refilling was last told.
-	Filled string
-
 	mu      sync.Mutex
 	state   *journal.State
 	index   uint64
@@ -200,12 +197,6 @@ func (b *Backend) Entries() uint64 { return 4711 }
 // Watchers implements api.Backend.
 func (b *Backend) Watchers() []api.Watcher { return b.Members }
 
-// Well implements api.Backend.
-func (b *Backend) Well(product string) bool {
-	live, err := b.Live(context.Background(), product, false)
-	return err == nil && live.Verdict.Action == topology.None
-}
-
 // Live implements api.Backend.
 func (b *Backend) Live(_ context.Context, product string, _ bool) (api.Live, error) {
 	p, ok := b.Product(product)
@@ -257,13 +248,6 @@ func (b *Backend) Propose(_ context.Context, c journal.Command) (plan uint64, er
 		b.Finish(c.Accept.Product)
 	}
 	return plan, nil
-}
-
-// Refilling implements api.Backend.
-func (b *Backend) Refilling(product, server string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.Filled = product + " " + server
 }
 
 // Join implements api.Backend.

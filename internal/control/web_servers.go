@@ -1,4 +1,4 @@
-package api
+package control
 
 import (
 	"maps"
@@ -10,27 +10,27 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// audience is what a watcher knows of the followers: what each asks for, and what each reports. It is kept in memory
+// WebServers is what a watcher knows of the followers: what each asks for, and what each reports. It is kept in memory
 // only. After a start their next requests and reports fill it, within half a minute.
-type audience struct {
-	feed feed // nil when no config is served
+type WebServers struct {
+	feed Feed // nil when no config is served
 
 	mu       sync.Mutex
-	readers  map[reader]*heard
+	readers  map[FollowerID]*heard
 	versions []version // the latest ones, oldest first
 	// promotions are the latest that it is not known of yet which web servers took them over.
 	promotions []promotion
 	leader     time.Time // since when this watcher leads, zero while it does not
 }
 
-// feed is publish.Feed as the audience uses it.
-type feed interface {
+// Feed is publish.Feed as WebServers uses it.
+type Feed interface {
 	Head() *publish.Head
 	Since(products []string) uint64
 }
 
-// reader is one follower: its certificate's name, the address that it asks from, and what tells it apart from others there.
-type reader struct{ name, host, id string }
+// FollowerID is one follower: its certificate's name, the address that it asks from, and what tells it apart from others there.
+type FollowerID struct{ Name, Host, ID string }
 
 // heard is what is known of a reader.
 type heard struct {
@@ -54,8 +54,8 @@ func (v version) concerns(products []string) bool {
 }
 
 const (
-	// audienceMost limits their number, in case requests come from very many addresses.
-	audienceMost = 10_000
+	// webServersMost limits their number, in case requests come from very many addresses.
+	webServersMost = 10_000
 	// versionsKept limits the versions. A follower that lacks them all counts as behind since the first of them.
 	versionsKept = 100
 	// followerAway is the silence after which a follower counts as away: three of its reports are missing.
@@ -64,40 +64,39 @@ const (
 	followerForgotten = time.Hour
 )
 
-func newAudience(served any) *audience {
-	feed, _ := served.(feed)
-	return &audience{feed: feed, readers: map[reader]*heard{}}
+func newWebServers(feed Feed) *WebServers {
+	return &WebServers{feed: feed, readers: map[FollowerID]*heard{}}
 }
 
 // learn notes a new version. Every follower asks again as soon as it has one, so this is called in time.
-func (a *audience) learn(now time.Time) {
-	if a.feed == nil {
+func (w *WebServers) learn(now time.Time) {
+	if w.feed == nil {
 		return
 	}
-	head := a.feed.Head()
-	if head == nil || head.Document.Version <= a.newest().number {
+	head := w.feed.Head()
+	if head == nil || head.Document.Version <= w.newest().number {
 		return
 	}
 	v := version{number: head.Document.Version, at: now, epochs: make(map[string]uint64, len(head.Document.Products))}
-	if len(a.versions) > 0 {
+	if len(w.versions) > 0 {
 		v.moved = map[string]bool{}
 	}
 	for name, p := range head.Document.Products {
 		v.epochs[name] = p.Epoch
-		if v.moved != nil && a.feed.Since([]string{name}) > a.newest().number {
+		if v.moved != nil && w.feed.Since([]string{name}) > w.newest().number {
 			v.moved[name] = true
 		}
-		if before, known := a.newest().epochs[name]; known && before < p.Epoch {
-			a.promotions = append(a.promotions, promotion{name, p.Epoch, publishedAt(head, now)})
+		if before, known := w.newest().epochs[name]; known && before < p.Epoch {
+			w.promotions = append(w.promotions, promotion{name, p.Epoch, publishedAt(head, now)})
 		}
 	}
-	for name := range a.newest().epochs {
+	for name := range w.newest().epochs {
 		if _, left := v.epochs[name]; !left && v.moved != nil {
 			v.moved[name] = true
 		}
 	}
-	a.forgetPromotions(now)
-	a.versions = append(a.versions[max(0, len(a.versions)+1-versionsKept):], v)
+	w.forgetPromotions(now)
+	w.versions = append(w.versions[max(0, len(w.versions)+1-versionsKept):], v)
 }
 
 // publishedAt is when a document was made. A watcher that does not lead, or whose clock was set, has now.
@@ -109,49 +108,49 @@ func publishedAt(head *publish.Head, now time.Time) time.Time {
 }
 
 // leads notes whether this watcher leads, and returns for how long it has.
-func (a *audience) leads(leads bool, now time.Time) time.Duration {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (w *WebServers) leads(leads bool, now time.Time) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	switch {
 	case !leads:
-		a.leader = time.Time{}
+		w.leader = time.Time{}
 		return 0
-	case a.leader.IsZero():
-		a.leader = now
+	case w.leader.IsZero():
+		w.leader = now
 	}
-	return now.Sub(a.leader)
+	return now.Sub(w.leader)
 }
 
 // epochs are those of the newest version.
-func (a *audience) epochs() map[string]uint64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.newest().epochs
+func (w *WebServers) epochs() map[string]uint64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.newest().epochs
 }
 
-func (a *audience) newest() version {
-	if len(a.versions) == 0 {
+func (w *WebServers) newest() version {
+	if len(w.versions) == 0 {
 		return version{}
 	}
-	return a.versions[len(a.versions)-1]
+	return w.versions[len(w.versions)-1]
 }
 
 // reader returns the one that is known, or a new one.
-func (a *audience) reader(who reader) *heard {
-	r := a.readers[who]
+func (w *WebServers) reader(who FollowerID) *heard {
+	r := w.readers[who]
 	if r == nil {
-		if len(a.readers) >= audienceMost {
-			a.readers = map[reader]*heard{}
+		if len(w.readers) >= webServersMost {
+			w.readers = map[FollowerID]*heard{}
 		}
 		r = &heard{}
-		a.readers[who] = r
+		w.readers[who] = r
 	}
 	return r
 }
 
 // forget drops those that are gone.
-func (a *audience) forget(now time.Time) {
-	maps.DeleteFunc(a.readers, func(_ reader, r *heard) bool {
+func (w *WebServers) forget(now time.Time) {
+	maps.DeleteFunc(w.readers, func(_ FollowerID, r *heard) bool {
 		if r.report == nil {
 			return now.Sub(r.owed.at) > refusesFor
 		}
@@ -160,16 +159,16 @@ func (a *audience) forget(now time.Time) {
 }
 
 // take keeps a report.
-func (a *audience) take(who reader, report wire.Report, now time.Time) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.learn(now)
+func (w *WebServers) take(who FollowerID, report wire.Report, now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.learn(now)
 	if report.Leaving {
-		delete(a.readers, who)
+		delete(w.readers, who)
 		return
 	}
-	r := a.reader(who)
-	if newest := a.newest(); maps.Equal(report.Epochs, newest.epochs) {
+	r := w.reader(who)
+	if newest := w.newest(); maps.Equal(report.Epochs, newest.epochs) {
 		report.Epochs = newest.epochs // a thousand have the same
 	}
 	r.report, r.told = &report, now

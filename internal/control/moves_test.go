@@ -1,4 +1,4 @@
-package api
+package control
 
 import (
 	"fmt"
@@ -14,20 +14,20 @@ import (
 func TestWhenAllWebServersHaveMoved(t *testing.T) {
 	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 	p := promotion{"shop", 2, at}
-	var arrivals []arrival
+	var takeovers []takeover
 	for i := range 40 {
-		arrivals = append(arrivals, arrival{fmt.Sprintf("web%02d", i), true, time.Duration(i+1) * 10 * time.Millisecond})
+		takeovers = append(takeovers, takeover{fmt.Sprintf("web%02d", i), true, time.Duration(i+1) * 10 * time.Millisecond})
 	}
-	got, final := p.result(arrivals, at.Add(time.Second))
+	got, final := p.result(takeovers, at.Add(time.Second))
 	assert.True(t, final)
 	assert.Equal(t, journal.Moved{Product: "shop", Epoch: 2, Known: 40, Moved: 40, HalfMs: 200, MostMs: 380, AllMs: 400}, got)
 
 	for i := range 30 {
-		arrivals[i].moved = false
+		takeovers[i].moved = false
 	}
-	_, final = p.result(arrivals, at.Add(59*time.Second))
+	_, final = p.result(takeovers, at.Add(59*time.Second))
 	assert.False(t, final, "they have a minute")
-	got, final = p.result(arrivals, at.Add(time.Minute))
+	got, final = p.result(takeovers, at.Add(time.Minute))
 	assert.True(t, final)
 	assert.Len(t, got.Missing, journal.MissingNamed)
 	assert.Equal(t, "web00", got.Missing[0])
@@ -37,19 +37,20 @@ func TestWhenAllWebServersHaveMoved(t *testing.T) {
 
 func TestWhichWebServersCountForAPromotion(t *testing.T) {
 	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
-	a := newAudience(nil)
+	w := newWebServers(nil)
 	tell := func(id string, epoch uint64, after time.Duration, movedMs int64) {
 		r := wire.Report{ID: id, Machine: id, Epochs: map[string]uint64{"shop": epoch}}
 		if movedMs >= 0 {
 			r.MovedMs = map[string]int64{"shop": movedMs}
 		}
-		a.take(reader{"web", "10.0.0.1", id}, r, at.Add(after))
+		w.take(FollowerID{"web", "10.0.0.1", id}, r, at.Add(after))
 	}
 	tell("moved", 2, 3*time.Second, 2900)
 	tell("sooner-than-this-watcher-knew", 2, 3*time.Second, 3100)
 	tell("late", 1, 2*time.Second, -1)
 	tell("gone-before", 1, -2*time.Minute, -1)
 	tell("started-after", 2, 20*time.Second, -1)
-	assert.ElementsMatch(t, []arrival{{"web (moved)", true, 100 * time.Millisecond}, {"web (sooner-than-this-watcher-knew)", true, 0}, {"web (late)", false, 0}},
-		a.arrivals(promotion{"shop", 2, at}))
+	assert.ElementsMatch(t, []takeover{{"web (moved)", true, 100 * time.Millisecond}, {"web (sooner-than-this-watcher-knew)",
+		true, 0}, {"web (late)", false, 0}},
+		w.takeovers(promotion{"shop", 2, at}))
 }

@@ -1,0 +1,121 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// SnapshotReply is the answer to an order to take a snapshot now.
+type SnapshotReply struct {
+	// Order is its number; it is carried out when Copies.Done has reached it.
+	Order uint64 `json:"order"`
+	// Waiting says why it is not begun at once, empty when it is.
+	Waiting string `json:"waiting,omitempty"`
+}
+
+// ReportCopies takes the report of a dump service and answers with its orders.
+func (s *Service) ReportCopies(ctx context.Context, product string, report wire.Report) (wire.Orders, error) {
+	p, err := s.Product(product)
+	if err != nil {
+		return wire.Orders{}, err
+	}
+	server, ok := p.Chain.Server(report.Server)
+	if !ok {
+		return wire.Orders{}, &Error{Code: Refused, Message: fmt.Sprintf("%s is no server of %s", report.Server, product),
+			Help: "its name must be the one in the inventory: \"failoverd inventory\""}
+	}
+	if report.Instance == "" {
+		return wire.Orders{}, badRequest("instance is missing")
+	}
+	ordered, err := s.DumpServices.take(product, report, s.clock.Now())
+	if err != nil {
+		return wire.Orders{}, err
+	}
+	orders := ordersFor(*p, server, ordered)
+	orders.Refill = s.refillOrder(ctx, p)
+	for _, cut := range p.Cuts {
+		if cut.Epoch > report.Cut {
+			orders.Cuts = append(orders.Cuts, cut)
+		}
+	}
+	return orders, nil
+}
+
+// ordersFor says what a dump service may do while the chain is in its present state.
+func ordersFor(p journal.Product, server topology.Server, ordered uint64) wire.Orders {
+	o := wire.Orders{Epoch: p.Chain.Epoch, Seat: server.Seat, Acks: p.Chain.IsAcker(server.Name), Take: ordered,
+		DisabledEvents: append([]string{}, p.Chain.DisabledEvents...)}
+	switch {
+	case p.Open != nil && (p.Open.Plan.Kind.Promotes() || p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == server.Name):
+		o.Wait = fmt.Sprintf("plan %d is open: %s", p.Open.Plan.ID, planText(p.Open.Plan))
+	case server.Standing == topology.Quarantined:
+		o.Wait = server.Name + " is quarantined: its data is not the chain's"
+	case server.Seat == topology.Master:
+		o.Wait = server.Name + " is the master: snapshots are taken of a replica"
+	}
+	return o
+}
+
+// NoteCopies puts an event of the backups into the history.
+func (s *Service) NoteCopies(ctx context.Context, by Caller, product string, e wire.Event) error {
+	p, err := s.Product(product)
+	if err != nil {
+		return err
+	}
+	if _, ok := p.Chain.Server(e.Server); !ok && e.Server != "" {
+		return &Error{Code: Refused, Message: fmt.Sprintf("%s is no server of %s", e.Server, product)}
+	}
+	switch {
+	case !slices.Contains([]string{"snapshot", "ship", "drill", "restore"}, e.What):
+		return badRequest("what: %q is not snapshot, ship, drill or restore", e.What)
+	case strings.TrimSpace(e.Outcome) == "":
+		return badRequest("outcome is missing")
+	}
+	return s.commit(ctx, by, journal.Command{Copies: &journal.Copies{Product: product, Server: e.Server, What: e.What,
+		Outcome: Bounded(e.Outcome), Why: Bounded(e.Why), Ms: e.Ms}})
+}
+
+// OrderSnapshot asks the dump service for a snapshot now.
+func (s *Service) OrderSnapshot(product string) (SnapshotReply, error) {
+	p, err := s.Product(product)
+	if err != nil {
+		return SnapshotReply{}, err
+	}
+	known := s.DumpServices.Copies(product, s.clock.Now())
+	help := "\"systemctl status failoverd-dump\" on the machine beside the dump slave; " +
+		"\"failoverd dump --once\" there takes one without the watchers"
+	switch {
+	case known == nil:
+		return SnapshotReply{}, &Error{Code: Refused, Message: fmt.Sprintf("no dump service of %s has reported to this leader", product),
+			Help: help}
+	case known.Away:
+		silent := (time.Duration(known.SilentMs) * time.Millisecond).Round(time.Second)
+		message := fmt.Sprintf("the dump service of %s has not reported for %s", product, silent)
+		if known.Leaving {
+			message = fmt.Sprintf("the dump service of %s was stopped %s ago", product, silent)
+		}
+		return SnapshotReply{}, &Error{Code: Refused, Message: message, Help: help}
+	}
+	reply := SnapshotReply{Order: s.DumpServices.order(product, s.clock.Now())}
+	if server, ok := p.Chain.Server(known.Server); ok {
+		reply.Waiting = ordersFor(*p, server, 0).Wait
+	}
+	return reply, nil
+}
+
+// Bounded keeps a text from filling the journal.
+func Bounded(text string) string {
+	const most = 1000
+	if len(text) <= most {
+		return text
+	}
+	return strings.ToValidUTF8(text[:most], "") + "…"
+}

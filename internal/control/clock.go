@@ -1,0 +1,39 @@
+package control
+
+import (
+	"context"
+	"time"
+)
+
+// Clock is the time of a Service, and its only way to wait.
+type Clock interface {
+	Now() time.Time
+	// Await returns true as soon as the condition holds, and false after the timeout or when ctx ends.
+	Await(ctx context.Context, timeout time.Duration, until Condition) bool
+}
+
+// Condition says whether a wait is over. If it is not, changed is closed when it is worth asking again.
+type Condition func() (holds bool, changed <-chan struct{})
+
+// WallClock is a Clock that waits in real time. The function tells the time of day, as time.Now does.
+type WallClock func() time.Time
+
+// Now implements Clock.
+func (c WallClock) Now() time.Time { return c() }
+
+// Await implements Clock.
+func (WallClock) Await(ctx context.Context, timeout time.Duration, until Condition) bool {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for {
+		holds, changed := until()
+		if holds {
+			return true
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}

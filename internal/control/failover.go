@@ -1,0 +1,137 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// FailoverRequest asks for a failover that a person answers for.
+type FailoverRequest struct {
+	// To is the new master, the best heir when empty.
+	To string `json:"to,omitempty"`
+	// Reason is for the history; only a dry run goes without.
+	Reason string `json:"reason,omitempty"`
+	// AcceptDataLoss goes on without what cannot be reached. The Loss in the plan
+	// says how much that may be.
+	AcceptDataLoss bool   `json:"acceptDataLoss,omitempty"`
+	DryRun         bool   `json:"dryRun,omitempty"`
+	Epoch          uint64 `json:"epoch,omitempty"` // as in SwitchoverRequest
+	// Overrides is the number of the open plan that the caller saw. It is needed
+	// to override another person's; failoverd's own is overridden without.
+	Overrides uint64 `json:"overrides,omitempty"`
+}
+
+// DeadRequest says that a server does not run and will not come back with the right to acknowledge.
+type DeadRequest struct {
+	Server string `json:"server"`
+	Reason string `json:"reason,omitempty"`
+	DryRun bool   `json:"dryRun,omitempty"`
+	Epoch  uint64 `json:"epoch,omitempty"`
+}
+
+// Failover promotes a server at a person's request.
+func (s *Service) Failover(ctx context.Context, by Caller, product string, ask FailoverRequest) (PlanReply, error) {
+	if !ask.DryRun && strings.TrimSpace(ask.Reason) == "" {
+		return PlanReply{}, badRequest("reason is missing: the history must say why a server was promoted by hand")
+	}
+	return s.ask(ctx, by, product, request{epoch: ask.Epoch, dryRun: ask.DryRun, mayOverride: ask.mayOverride, notes: failoverNotes,
+		because: fmt.Sprintf("overridden by %s: %s", by.Actor, ask.Reason),
+		plan: func(live topology.Case) (*promote.Plan, error) {
+			made, err := promote.ForFailover(live, ask.To, by.Actor, ask.Reason, ask.AcceptDataLoss)
+			var refusal promote.Refusal
+			if errors.As(err, &refusal) {
+				return nil, refusedFailover(live, ask, refusal)
+			}
+			return made, err
+		}})
+}
+
+// mayOverride says whether a request may replace an open plan. A plan that may have opened a new master cannot be
+// cancelled. Another person's plan is replaced only by a caller who has seen it.
+func (ask FailoverRequest) mayOverride(open promote.Progress) error {
+	plan := open.Plan
+	switch {
+	case plan.Kind.Promotes() && open.MayHaveOpened():
+		return &Error{Code: Refused,
+			Message: fmt.Sprintf("plan %d (%s) is past its point of no return, %s may be open for writes: nothing was changed",
+				plan.ID, planText(plan), plan.Target),
+			Plan: plan.ID, Help: fmt.Sprintf("\"failoverd wait %d\" follows it to its end, then see \"failoverd status %s\"",
+				plan.ID, plan.Product)}
+	case plan.Rule == topology.RuleOperator && plan.ID != ask.Overrides && !ask.DryRun:
+		return &Error{Code: Stale, Message: fmt.Sprintf("plan %d (%s) of %s is open", plan.ID, planText(plan), plan.Actor), Plan: plan.ID,
+			Help: fmt.Sprintf("another request was accepted first: \"failoverd wait %d\" follows it; ask again to override it", plan.ID)}
+	}
+	return nil
+}
+
+// refusedFailover adds the command that goes on without what is waited for.
+func refusedFailover(live topology.Case, ask FailoverRequest, refusal promote.Refusal) error {
+	e := &Error{Code: Refused, Message: "refused, nothing was changed", Reasons: refusal.Reasons}
+	if command, loss := Override(live, ask.To); loss != nil && !ask.AcceptDataLoss {
+		back, them := "one of them", "them"
+		if len(loss.Absent) == 0 {
+			back, them = live.Chain.Master(), "it"
+		}
+		e.Help = fmt.Sprintf("bring %s back; or see what would be lost without %s: \"%s --dry-run\"", back, them, command)
+	}
+	return e
+}
+
+// Override is the command with which a person has a failover done that failoverd
+// does not do by itself, and what that may lose. Empty when there is no server to promote.
+func Override(live topology.Case, to string) (command string, loss *promote.Loss) {
+	plan, err := promote.ForFailover(live, to, "", "", true)
+	if err != nil {
+		return "", nil
+	}
+	command = "failoverd failover " + live.Chain.Product
+	if to != "" {
+		command += " --to " + to
+	}
+	if plan.Loss != nil {
+		command += " --accept-data-loss"
+	}
+	return command, plan.Loss
+}
+
+// failoverNotes are further facts for the person who decides on a failover.
+func failoverNotes(live topology.Case, plan promote.Plan) []string {
+	var notes []string
+	if may, why := live.Chain.MayAct(live.Now, topology.Reform); !may {
+		notes = append(notes, "only this is done: no repair after it, so its commits wait if no server acknowledges them: "+why)
+	}
+	if p := live.Digest(); p.Up(plan.From) {
+		notes = append(notes, fmt.Sprintf("%s answers (%s): its clients are cut off", plan.From, p.Contacts(plan.From)))
+	}
+	return notes
+}
+
+// Dead records that a server does not run. It may override what a failover may: the open plan can wait for that very server.
+func (s *Service) Dead(ctx context.Context, by Caller, product string, ask DeadRequest) (PlanReply, error) {
+	switch {
+	case ask.Server == "":
+		return PlanReply{}, badRequest("server is missing: the one that does not run any more")
+	case !ask.DryRun && strings.TrimSpace(ask.Reason) == "":
+		return PlanReply{}, badRequest("reason is missing: the history must say why %s was declared dead", ask.Server)
+	}
+	return s.ask(ctx, by, product, request{epoch: ask.Epoch, dryRun: ask.DryRun, notes: deadNotes,
+		mayOverride: FailoverRequest{DryRun: ask.DryRun}.mayOverride,
+		because:     fmt.Sprintf("%s declared %s dead: %s", by.Actor, ask.Server, ask.Reason),
+		plan: func(live topology.Case) (*promote.Plan, error) {
+			return promote.ForDead(live, ask.Server, by.Actor, ask.Reason)
+		}})
+}
+
+// deadNotes say what the person answers for.
+func deadNotes(live topology.Case, plan promote.Plan) []string {
+	return []string{
+		fmt.Sprintf("you say that mysqld on %s does not run, and will not go on where it was: "+
+			"a server that is only cut off would go on acknowledging, and writes could be lost", plan.Target),
+		fmt.Sprintf("%s is %s", plan.Target, live.Digest().Contacts(plan.Target)),
+	}
+}

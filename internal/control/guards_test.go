@@ -1,0 +1,99 @@
+package control_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const guardedUUID = "11111111-0000-4000-8000-000000000000"
+
+// guarded is a leader and the guard of its master.
+type guarded struct {
+	*leader
+	t      *testing.T
+	master topology.Server
+}
+
+// withGuard runs a test in which the guard has just polled.
+func withGuard(t *testing.T, test func(*testing.T, *guarded)) {
+	synctest.Test(t, func(t *testing.T) {
+		g := &guarded{leader: newLeader(), t: t}
+		g.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "shop", UUIDs: map[string]string{"db1": guardedUUID}}})
+		g.master, _ = g.State().Products["shop"].Chain.Server("db1")
+		require.False(t, g.poll(control.GuardRequest{}))
+		test(t, g)
+	})
+}
+
+// poll says whether the guard is told to kill.
+func (g *guarded) poll(ask control.GuardRequest) bool {
+	ask.UUID = guardedUUID
+	reply, err := g.service.PollGuard(g.t.Context(), control.Caller{Actor: "db1", Guard: true}, ask)
+	return err == nil && reply.End
+}
+
+// kill returns when the order stands.
+func (g *guarded) kill() <-chan error {
+	result := make(chan error, 1)
+	go func() { result <- g.service.Guards.Kill(g.t.Context(), g.master, "it is frozen") }()
+	synctest.Wait()
+	return result
+}
+
+func TestAGuardThatDoesNotKillSaysSoAtOnce(t *testing.T) {
+	withGuard(t, func(t *testing.T, g *guarded) {
+		began, result := time.Now(), g.kill()
+		require.True(t, g.poll(control.GuardRequest{}))
+		require.True(t, g.poll(control.GuardRequest{Confirm: true}))
+		go g.poll(control.GuardRequest{Failed: "mysqld shuts down"})
+		assert.EqualError(t, <-result, "the guard of db1 did not kill mysqld: mysqld shuts down")
+		assert.Zero(t, time.Since(began))
+	})
+}
+
+func TestAReportOfAnEarlierKillProvesNothing(t *testing.T) {
+	withGuard(t, func(t *testing.T, g *guarded) {
+		result := g.kill()
+		assert.True(t, g.poll(control.GuardRequest{Ended: true}), "the order stands")
+		assert.ErrorContains(t, <-result, "was not killed")
+		assert.False(t, g.poll(control.GuardRequest{Confirm: true}), "the order ends with the step")
+	})
+}
+
+func TestADeposedLeaderConfirmsNoKill(t *testing.T) {
+	withGuard(t, func(t *testing.T, g *guarded) {
+		result := g.kill()
+		require.True(t, g.poll(control.GuardRequest{}))
+		g.ConfirmError = control.ErrNoQuorum
+		assert.False(t, g.poll(control.GuardRequest{Confirm: true}))
+		assert.ErrorContains(t, <-result, "was not killed")
+	})
+}
+
+func TestOnlyAFenceWaitsForAGuardThatIsAway(t *testing.T) {
+	withGuard(t, func(t *testing.T, g *guarded) {
+		chain := g.State().Products["shop"].Chain
+		assert.Equal(t, []string{"db1"}, g.service.Guards.Guarded(chain))
+		<-time.After(time.Minute)
+		assert.Empty(t, g.service.Guards.Guarded(chain), "a failover must not wait")
+		assert.ErrorContains(t, <-g.kill(), "no guard")
+
+		chain = chain.Promoted("db2", topology.Out, "")
+		g.master, _ = chain.Server("db1")
+		assert.Equal(t, []string{"db1"}, g.service.Guards.Guarded(chain))
+		result := g.kill()
+		<-time.After(2 * time.Second) // the partition has just ended
+		require.True(t, g.poll(control.GuardRequest{}))
+		require.True(t, g.poll(control.GuardRequest{Confirm: true}))
+		assert.False(t, g.poll(control.GuardRequest{Ended: true}))
+		assert.NoError(t, <-result)
+	})
+}

@@ -1,0 +1,85 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// MaintenanceRequest asks that a server leaves rotation, or with End that it comes back.
+type MaintenanceRequest struct {
+	Server string `json:"server"`
+	Reason string `json:"reason,omitempty"`
+	// For is how long ("2h"). When it is empty, maintenance lasts until a person ends it.
+	For    string `json:"for,omitempty"`
+	End    bool   `json:"end,omitempty"`
+	DryRun bool   `json:"dryRun,omitempty"`
+	Epoch  uint64 `json:"epoch,omitempty"`
+}
+
+// Maintenance takes a server out of rotation, or lets it come back.
+func (s *Service) Maintenance(ctx context.Context, by Caller, product string, ask MaintenanceRequest) (PlanReply, error) {
+	until, err := s.until(ask.For)
+	switch {
+	case err != nil:
+		return PlanReply{}, err
+	case ask.Server == "":
+		return PlanReply{}, badRequest("server is missing: the one that is to leave rotation, or to come back")
+	case ask.End && ask.For != "":
+		return PlanReply{}, badRequest("for is for the beginning of maintenance, not for its end")
+	case ask.End:
+		reason := by.reason(ask.Reason)
+		return s.ask(ctx, by, product, request{epoch: ask.Epoch, dryRun: ask.DryRun, notes: backNotes,
+			plan: func(live topology.Case) (*promote.Plan, error) {
+				return promote.ForReturn(live, ask.Server, by.Actor, reason)
+			}})
+	case !ask.DryRun && strings.TrimSpace(ask.Reason) == "":
+		return PlanReply{}, badRequest("reason is missing: others must see why %s is out of rotation", ask.Server)
+	}
+	return s.ask(ctx, by, product, request{epoch: ask.Epoch, dryRun: ask.DryRun, notes: awayNotes,
+		plan: func(live topology.Case) (*promote.Plan, error) {
+			return promote.ForMaintenance(live, ask.Server, by.Actor, ask.Reason, until)
+		}})
+}
+
+// awayNotes say what a server's leaving changes.
+func awayNotes(live topology.Case, plan promote.Plan) []string {
+	p := live.Digest()
+	var notes []string
+	if live.Chain.IsAcker(plan.Target) && live.Chain.Policy.Durability == topology.SemiSync {
+		change, _ := p.Without(plan.Target)
+		switch {
+		case len(change.Grow) > 0:
+			notes = append(notes, fmt.Sprintf("%s acknowledges for %s: %s takes over first",
+				plan.Target, live.Chain.Master(), strings.Join(change.Grow, ", ")))
+		case len(change.Drop) == 0:
+			notes = append(notes, fmt.Sprintf("%s does not answer and may be acknowledging: it stays in the acker set", plan.Target))
+		}
+	}
+	if s, _ := live.Chain.Server(plan.Target); s.Seat == topology.Candidate {
+		notes = append(notes, fmt.Sprintf("%s is the candidate: a slave takes its seat where there is one, "+
+			"else no server can be promoted meanwhile", plan.Target))
+	}
+	for _, step := range plan.Steps {
+		if step.Goal == promote.Standing && step.Until.IsZero() {
+			notes = append(notes, fmt.Sprintf("it lasts until \"failoverd maintenance %s %s --end\": give --for where you can",
+				plan.Product, plan.Target))
+		}
+	}
+	return notes
+}
+
+// backNotes say how a server comes back.
+func backNotes(live topology.Case, plan promote.Plan) []string {
+	p := live.Digest()
+	switch may, why := live.Chain.MayAct(live.Now, topology.Rejoin); {
+	case !p.Up(plan.Target):
+		return []string{fmt.Sprintf("%s does not answer (%s): it comes back by itself once it does", plan.Target, p.Contacts(plan.Target))}
+	case !may:
+		return []string{fmt.Sprintf("%s is not let in by itself: %s", plan.Target, why)}
+	}
+	return []string{plan.Target + " comes back once it is confirmed to have no errant transactions; else it is quarantined"}
+}

@@ -1,0 +1,126 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// ModeRequest sets a product's mode.
+type ModeRequest struct {
+	Mode  topology.Mode `json:"mode"`
+	Epoch uint64        `json:"epoch,omitempty"` // as in SwitchoverRequest
+}
+
+// PauseRequest stops automatic action on a product.
+type PauseRequest struct {
+	Reason string `json:"reason"`
+	// For is how long ("1h"). When it is empty, the pause lasts until a person resumes the product.
+	For   string `json:"for,omitempty"`
+	Epoch uint64 `json:"epoch,omitempty"` // as in SwitchoverRequest
+}
+
+// BrakeRequest sets the global brake.
+type BrakeRequest struct {
+	Mode   journal.BrakeMode `json:"mode"`
+	Reason string            `json:"reason,omitempty"` // needed but for watch
+	// For is how long ("10m"). When it is empty, the mode stays until a person changes it.
+	For string `json:"for,omitempty"`
+}
+
+// SetMode says whether failoverd may act on a product by itself.
+func (s *Service) SetMode(ctx context.Context, by Caller, product string, ask ModeRequest) error {
+	p, err := s.Product(product)
+	if err != nil {
+		return err
+	}
+	if err := checkEpoch(ask.Epoch, p.Chain); err != nil {
+		return err
+	}
+	if ask.Mode != topology.Observe && ask.Mode != topology.Auto {
+		return badRequest("mode %q is not observe or auto", ask.Mode)
+	}
+	if ask.Mode == topology.Auto && p.Chain.Mode != topology.Auto {
+		if err := s.checkManageable(ctx, product); err != nil {
+			return err
+		}
+	}
+	return s.commit(ctx, by, journal.Command{Mode: &journal.SetMode{Product: product, Mode: ask.Mode}})
+}
+
+// checkManageable refuses a chain with a server that cannot take part.
+func (s *Service) checkManageable(ctx context.Context, product string) error {
+	live, err := s.watcher.Live(ctx, product, true)
+	if err != nil {
+		return Failure(err)
+	}
+	if why := live.Case.Digest().NotManageable(); why != "" {
+		return &Error{Code: Refused, Message: "refused, nothing was changed", Reasons: []string{why},
+			Help: fmt.Sprintf("\"failoverd doctor %s\" shows what each server lacks and how to repair it", product)}
+	}
+	return nil
+}
+
+// Pause stops automatic action on a product.
+func (s *Service) Pause(ctx context.Context, by Caller, product string, ask PauseRequest) error {
+	p, err := s.Product(product)
+	if err != nil {
+		return err
+	}
+	if err := checkEpoch(ask.Epoch, p.Chain); err != nil {
+		return err
+	}
+	if strings.TrimSpace(ask.Reason) == "" {
+		return badRequest("reason is missing: others must see why the product is paused")
+	}
+	pause := topology.Pause{Actor: by.Actor, Reason: ask.Reason}
+	if pause.Until, err = s.until(ask.For); err != nil {
+		return err
+	}
+	return s.commit(ctx, by, journal.Command{Pause: &journal.SetPause{Product: product, Pause: &pause}})
+}
+
+// Resume ends a pause.
+func (s *Service) Resume(ctx context.Context, by Caller, product string) error {
+	p, err := s.Product(product)
+	if err != nil {
+		return err
+	}
+	if p.Chain.Pause == nil {
+		return nil
+	}
+	return s.commit(ctx, by, journal.Command{Pause: &journal.SetPause{Product: product}})
+}
+
+// SetBrake sets the global brake.
+func (s *Service) SetBrake(ctx context.Context, by Caller, ask BrakeRequest) error {
+	until, err := s.until(ask.For)
+	switch {
+	case err != nil:
+		return err
+	case ask.Mode != journal.BrakeOn && ask.Mode != journal.BrakeOff && ask.Mode != journal.BrakeWatch:
+		return badRequest("mode %q is not on, off or watch", ask.Mode)
+	case ask.Mode == journal.BrakeWatch && ask.For != "":
+		return badRequest("for: watch is the rule and lasts")
+	case ask.Mode != journal.BrakeWatch && strings.TrimSpace(ask.Reason) == "":
+		return badRequest("reason is missing: others must see why the brake is %s", ask.Mode)
+	}
+	brake := journal.Brake{Mode: ask.Mode, Actor: by.Actor, Reason: ask.Reason, Until: until}
+	return s.commit(ctx, by, journal.Command{Brake: &brake})
+}
+
+// until is the end of what lasts so long, zero when that is not said.
+func (s *Service) until(length string) (time.Time, error) {
+	if length == "" {
+		return time.Time{}, nil
+	}
+	d, err := time.ParseDuration(length)
+	if err != nil || d <= 0 {
+		return time.Time{}, badRequest("for: %q is not a duration such as 30m or 4h", length)
+	}
+	return s.clock.Now().Add(d).UTC().Truncate(time.Second), nil
+}

@@ -1,0 +1,31 @@
+package control_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api/apitest"
+	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+func TestModeAutoIsRefusedForAChainThatCannotBeManaged(t *testing.T) {
+	l := newLeader()
+	set := func(mode topology.Mode) error {
+		return l.service.SetMode(t.Context(), control.Caller{Actor: "ann"}, "shop", control.ModeRequest{Mode: mode})
+	}
+	views := apitest.HealthyViews("shop")
+	for _, v := range views {
+		v.Sightings["db1"].Facts.Settings = map[string]string{"gtid_mode": "ON"} // without the semi-sync plugin
+	}
+	l.See("shop", views...)
+	require.NoError(t, set(topology.Observe), "the way out is always open")
+	err := set(topology.Auto)
+	require.ErrorContains(t, err, "db1")
+	assert.Equal(t, control.Refused, control.AsError(err).Code)
+	assert.Equal(t, topology.Observe, l.State().Products["shop"].Chain.Mode)
+	l.See("shop", apitest.HealthyViews("shop")...)
+	assert.NoError(t, set(topology.Auto))
+}

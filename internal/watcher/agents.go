@@ -1,0 +1,54 @@
+package watcher
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Guards are the guards of database servers that poll this watcher.
+type Guards interface {
+	// Guarded names the servers of a chain whose guards can be given an order.
+	Guarded(chain topology.Chain) []string
+	// Kill is promote.World's.
+	Kill(ctx context.Context, s topology.Server, why string) error
+}
+
+// DumpServices are those that report to this watcher.
+type DumpServices interface {
+	// Backups is what is known of a product's dump service at this time.
+	Backups(product string, now time.Time) topology.Backups
+}
+
+// SetAgents tells the watcher of those who act for it on other hosts. It must be called before Run and Case.
+func (w *Watcher) SetAgents(guards Guards, dumps DumpServices) { w.guards, w.dumps = guards, dumps }
+
+func (a *around) Guarded(chain topology.Chain) []string { return a.w.guards.Guarded(chain) }
+
+func (a *around) Backups(product string) topology.Backups { return a.w.dumps.Backups(product, a.Now()) }
+
+// guardedEvery is the time between two ticks while a master with a guard is about to count as frozen.
+const guardedEvery = 50 * time.Millisecond
+
+// noteSilence notes whether a master with a guard has just gone silent. The rule master-frozen needs the replicas' facts of
+// this very moment, so the chain is probed and judged more often then, until the master counts as dead without its guard.
+func (m *Controller) noteSilence(c *topology.Assessment, v topology.Verdict) {
+	master := c.Chain.Master()
+	if !slices.Contains(c.Guarded, master) || v.Rule != topology.RuleMasterSuspect && !c.Missed(master) {
+		m.silentSince, m.hurries = time.Time{}, false
+		return
+	}
+	m.silentSince = cmp.Or(m.silentSince, c.Now)
+	m.hurries = c.Now.Sub(m.silentSince).Abs() < c.Chain.Policy.DeadAfter.Std()
+}
+
+// NextTick is the time until the next tick, given the usual one. Only the goroutine that calls Tick may ask.
+func (m *Controller) NextTick(usual time.Duration) time.Duration {
+	if m.hurries {
+		return min(usual, guardedEvery)
+	}
+	return usual
+}
