@@ -144,7 +144,7 @@ func resumeRepair(c topology.Case, open Progress, failed string) (Course, string
 		return Abort, failed
 	}
 	switch v := topology.Judge(c); {
-	case open.Plan.Kind == "release" && c.Chain.Mode != topology.Auto: // no failover follows: a product with a dead master can be removed
+	case open.Plan.Kind == Release && c.Chain.Mode != topology.Auto: // no failover follows: a product with a dead master can be removed
 		return GoOn, ""
 	case v.Action == topology.Failover:
 		return Abort, "the master is dead: " + v.Why

@@ -101,6 +101,7 @@ func connectionsUsedUp(w *World) func() {
 func replicaEmptied(w *World) func() {
 	s := w.servers[1]
 	s.loseDisk(false)
+	w.oracle.destroyed = s
 	w.story(func(t *story) {
 		t.wait(w.between(0, 5*time.Second))
 		t.breaks("the candidate boots with an empty disk", s.start)

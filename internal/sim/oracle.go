@@ -11,6 +11,7 @@ import (
 
 // oracle watches the promises of a world from the outside, with full knowledge.
 type oracle struct {
+	destroyed *server // the acker that lost its disk, with what it had acknowledged
 	acked     vec     // every acknowledged transaction
 	master    *server // the server that was opened last by failoverd
 	openings  map[uint64]int
@@ -185,7 +186,7 @@ func (w *World) checkSet() {
 		if a.link != nil {
 			held = held.union(a.link.received)
 		}
-		if held.contains(w.oracle.acked) {
+		if held.contains(w.oracle.acked) || a == w.oracle.destroyed && a.blank {
 			have++
 		}
 	}

@@ -42,6 +42,9 @@ func TestJudge(t *testing.T) {
 			assert.True(t, slices.ContainsFunc(Explain(c), func(f Fit) bool { return f.Rule == rule && f.Fits }), "an explanation says so too")
 		})
 	}
+	for _, c := range changedCases {
+		covered[c.want] = true
+	}
 	for _, rule := range Rules {
 		assert.True(t, covered[rule.Name], "rule %s has a case", rule.Name)
 		delete(covered, rule.Name)

@@ -102,12 +102,20 @@ func masterStuck(p *Assessment) (found, bool) {
 		p.master.Name, lasting(p.Stalled()), join(connected))}, len(connected) >= max(p.Chain.AcksNeeded(), 1)
 }
 
-// onlyAckerCloning is the server that is being cloned from the master while no other can acknowledge. CLONE waits for the
-// master's open commits, and those would wait for the clone.
-func (p *Assessment) onlyAckerCloning() string {
+// onlyHopeCloning is the server that is being cloned from the master while no other can take over acknowledging. CLONE
+// waits for the master's open commits, and those would wait for the clone. works says which ackers are still counted on.
+func (p *Assessment) onlyHopeCloning(works func(acker *seen) bool) string {
 	name, donor := p.OtherClone(p.master.Name)
-	if name == "" || donor != p.master.Addr() || p.Chain.AcksAtMaster() == 0 || p.goesAlone() != "" || p.lastResort() != "" || p.barredAcker() != "" ||
-		slices.ContainsFunc(p.Chain.Servers, func(s Server) bool { return p.able(s) || p.acknowledges(s.Name) }) {
+	if name == "" || donor != p.master.Addr() || p.Chain.AcksAtMaster() == 0 || p.goesAlone() != "" {
+		return ""
+	}
+	for _, s := range p.Chain.Servers {
+		could := p.ready(s) && !p.uselessAcker(s.Name) || p.acknowledges(s.Name)
+		if could && (!p.Chain.IsAcker(s.Name) || works(p.seen[s.Name])) {
+			return ""
+		}
+	}
+	if change, _ := p.rescue(); len(change.Grow) > 0 {
 		return ""
 	}
 	return name
@@ -116,14 +124,14 @@ func (p *Assessment) onlyAckerCloning() string {
 // closedForClone says that the master is read-only and stays so for now.
 func (p *Assessment) closedForClone() bool {
 	mf := p.masterFacts()
-	return mf != nil && !mf.Open() && p.onlyAckerCloning() != ""
+	return mf != nil && !mf.Open() && p.onlyHopeCloning(p.keepsUp) != ""
 }
 
 func cloneBlocked(p *Assessment) (found, bool) {
 	if mf := p.masterFacts(); mf == nil || !mf.Open() || p.Stalled() < stallPatience {
 		return found{}, false
 	}
-	name := p.onlyAckerCloning()
+	name := p.onlyHopeCloning(func(*seen) bool { return p.Stalled() < reconnectAfter })
 	return found{server: p.master.Name, why: fmt.Sprintf("the clone of %s waits for commits at %s, which wait for %s: "+
 		"clients are cut off, and the master is read-only until the clone is done", name, p.master.Name, name)}, name != ""
 }

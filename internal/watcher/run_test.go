@@ -33,17 +33,17 @@ func TestAfterARescueMoreAcknowledgementsAreTriedLessAndLessOften(t *testing.T) 
 		return out
 	}
 
-	controller.restRaise(promote.Plan{Rule: "ackers-lost", Steps: []promote.Step{{Goal: promote.Armed, Server: "d"}}}, chain)
+	controller.restAccepted(promote.Plan{Rule: "ackers-lost", Steps: []promote.Step{{Goal: promote.Armed, Server: "d"}}}, chain)
 	assert.Zero(t, rests(), "another server took over")
-	controller.restRaise(promote.Plan{Rule: "ackers-astray", Steps: []promote.Step{{Goal: promote.Acks, Server: "a", Need: 3}}}, chain)
+	controller.restAccepted(promote.Plan{Rule: "ackers-astray", Steps: []promote.Step{{Goal: promote.Acks, Server: "a", Need: 3}}}, chain)
 	assert.Zero(t, rests(), "it was raised")
 
 	for _, want := range []time.Duration{5, 10, 20, 40, 60, 60} {
-		controller.restRaise(lowers, chain)
+		controller.restAccepted(lowers, chain)
 		assert.Equal(t, want*time.Second, rests())
 	}
 	around.now = around.now.Add(10 * time.Minute)
-	controller.restRaise(lowers, chain)
+	controller.restAccepted(lowers, chain)
 	assert.Equal(t, 5*time.Second, rests(), "that is long ago")
 }
 

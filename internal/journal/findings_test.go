@@ -1,0 +1,35 @@
+package journal
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+func TestDoubtLastsUntilTheDataIsReplaced(t *testing.T) {
+	l := newLog(t)
+	servers := l.chain().Servers
+	clean, doubted, other := servers[0], servers[1], servers[2]
+	note := func(doubt *topology.Suspicion) {
+		findings := topology.Findings{Servers: map[string]topology.ServerFindings{doubted.Name: {Suspect: doubt}}}
+		l.do(Command{Found: &Found{Product: "shop", Epoch: 1, Findings: findings}})
+	}
+	clone := func(name string, donor topology.Server) {
+		plan := l.repair(promote.Rebuild, promote.Step{Goal: promote.Cloned, Server: name})
+		l.do(l.done(plan, 0, promote.Note{Donor: donor.Addr()}))
+	}
+	note(&topology.Suspicion{Why: "it had a filter"})
+	note(nil)
+	l.do(Command{Inventory: &Inventory{Chains: []topology.Chain{inventory()}}})
+	require.NotNil(t, l.server(doubted.Name).Suspect)
+
+	clone(other.Name, doubted)
+	assert.NotNil(t, l.server(other.Name).Suspect)
+	clone(doubted.Name, clean)
+	assert.Nil(t, l.server(doubted.Name).Suspect)
+	l.stale(Command{Found: &Found{Product: "shop", Epoch: 2}})
+}

@@ -1,0 +1,105 @@
+package promote
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// seenWith is a golden case in which the watchers see one server changed.
+func seenWith(t *testing.T, name, server string, change func(*topology.Facts)) topology.Case {
+	c := cases(t)[name]
+	for _, v := range c.Views {
+		if facts := v.Sightings[server].Facts; facts != nil {
+			change(facts)
+		}
+	}
+	return c
+}
+
+func filtered(f *topology.Facts) { f.Partial = []string{"replicate_ignore_db = log"} }
+
+func TestASwitchoverPointsNobodyAtAFilteredServer(t *testing.T) {
+	plan, err := ForSwitchover(seenWith(t, "healthy/all-well", "c", filtered), "", "op", "")
+	require.NoError(t, err)
+	assert.Contains(t, asText(plan), "following a ← b")
+	assert.NotContains(t, asText(plan), "← c")
+	assert.NotContains(t, asText(plan), "armed c")
+}
+
+func TestOrdersAskTheRequirements(t *testing.T) {
+	_, err := ForSwitchover(seenWith(t, "healthy/all-well", "b", filtered), "", "op", "")
+	assert.ErrorContains(t, err, "b may not be master")
+	_, err = ForSwitchover(seenWith(t, "healthy/all-well", "a", func(f *topology.Facts) { f.Channels = []string{"ext"} }), "", "op", "")
+	assert.ErrorContains(t, err, "channel ext")
+	_, err = ForRaise(seenWith(t, "healthy/all-well", "c", filtered), "c", "op", "")
+	assert.ErrorContains(t, err, "c may not be master")
+
+	dead := seenWith(t, "master-dead/refused-and-lost-by-its-replicas", "c", filtered)
+	_, err = ForFailover(dead, "c", "op", "", false)
+	assert.ErrorContains(t, err, "c may not be master")
+	plan, err := ForFailover(dead, "c", "op", "", true)
+	require.NoError(t, err)
+	assert.Len(t, plan.Loss.Reasons, 1)
+}
+
+func TestAPersonMayNameTheHeirOfLastResort(t *testing.T) {
+	c := cases(t)["master-dead/all-heirs-in-quarantine"]
+	heir, _ := c.Digest().Target()
+	plan, err := ForFailover(c, heir, "op", "", false)
+	require.NoError(t, err)
+	assert.Equal(t, heir, plan.Target)
+}
+
+func TestTheOldMasterAcknowledgesWhileTheSlaveIsDown(t *testing.T) {
+	c := cases(t)["healthy/all-well"]
+	c.Chain.Servers = c.Chain.Servers[:3]
+	for _, v := range c.Views {
+		v.Sightings["c"] = topology.Sighting{Contact: topology.Refused}
+	}
+	plan, err := ForSwitchover(c, "", "op", "")
+	require.NoError(t, err)
+	assert.Contains(t, plan.After.Ackers, "a")
+	assert.Contains(t, asText(plan), "following a ← b")
+}
+
+// stubborn has no semi-sync plugin, and does not become read-only.
+type stubborn struct {
+	Server
+	link *topology.Link
+}
+
+func (s stubborn) AwaitStatements(context.Context) error          { return nil }
+func (s stubborn) SetSuperReadOnly(context.Context, bool) error   { return errors.New("not closed") }
+func (s stubborn) SetReplicaSemiSync(context.Context, bool) error { return errors.New("no plugin") }
+func (s stubborn) StopReceiver(context.Context) error             { s.link.IO = topology.Off; return nil }
+func (s stubborn) StartReceiver(context.Context) error            { s.link.IO = topology.On; return nil }
+
+func (s stubborn) Look(context.Context) (topology.Facts, error) {
+	link := *s.link
+	return topology.Facts{Link: &link}, nil
+}
+
+func TestAFilterThatCameAfterThePlanStopsAPromotion(t *testing.T) {
+	chain := cases(t)["healthy/all-well"].Chain
+	world := listing{servers: map[string]*listed{"a": {Server: stubborn{}}, "b": {facts: topology.Facts{UUID: chain.Servers[1].UUID}}}}
+	filtered(&world.servers["b"].facts)
+	for _, step := range []Step{{Goal: Fed, Server: "b"}, {Goal: Closed, Server: "a", Source: "b"}} {
+		_, err := Reach(t.Context(), world, chain, Plan{Target: "b"}, step)
+		assert.ErrorContains(t, err, "b may not be master (filters")
+	}
+}
+
+func TestAStepThatFailsLeavesTheReceiverAsItFoundIt(t *testing.T) {
+	for _, found := range []topology.ThreadState{topology.On, topology.Off} {
+		server := stubborn{link: &topology.Link{IO: found}}
+		facts, _ := server.Look(t.Context())
+		require.ErrorContains(t, setReplicaSemiSync(t.Context(), server, facts, true), "no plugin")
+		assert.Equal(t, found, server.link.IO)
+	}
+}

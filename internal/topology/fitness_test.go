@@ -1,0 +1,119 @@
+package topology
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// breaches break each requirement with roles at the candidate.
+var breaches = map[string]change{
+	"performance-schema":   set("b", "performance_schema", "OFF"),
+	"gtid-mode":            set("b", "gtid_mode", "ON_PERMISSIVE"),
+	ReqForeignData:         foreignAt("b"),
+	ReqHasData:             emptiedAt("b"),
+	"log-bin":              set("b", "log_bin", "OFF"),
+	"log-replica-updates":  set("b", "log_replica_updates", "OFF"),
+	"binlog-format":        set("b", "binlog_format", "MIXED"),
+	"server-id":            together(set("b"), at("b", func(f *Facts) { f.ServerID = 0 })),
+	"distinct-server-id":   at("b", func(f *Facts) { f.ServerID = 1 }),
+	"distinct-server-uuid": at("b", func(f *Facts) { f.UUID = f.Link.SourceUUID }),
+	"semi-sync-source":     set("b", "rpl_semi_sync_source_enabled", "-"),
+	"semi-sync-replica":    set("b", "rpl_semi_sync_replica_enabled", "-"),
+	"sync-binlog":          set("b", "sync_binlog", "1000"),
+	"flush-log-at-commit":  set("b", "innodb_flush_log_at_trx_commit", "2"),
+	"sync-relay-log":       set("b", "sync_relay_log", "10000"),
+	"relay-log-recovery":   set("b", "relay_log_recovery", "ON"),
+	"semi-sync-lossless":   together(set("ab", "rpl_semi_sync_source_timeout", "10000"), at("b", func(f *Facts) { f.Source.Enabled = true })),
+	"binlog-error-action":  set("b", "binlog_error_action", "IGNORE_ERROR"),
+	"replica-exec-mode":    set("b", "replica_exec_mode", "IDEMPOTENT"),
+	"replica-skip-errors":  set("b", "replica_skip_errors", "1062"),
+	"filters":              filterAt("b"),
+	"binlog-filters":       at("b", func(f *Facts) { f.Unlogged = []string{"binlog_ignore_db = log"} }),
+	ReqCompleteData:        listed("b", func(s *Server) { s.Suspect = &Suspicion{} }),
+	ReqSameData:            listed("b", func(s *Server) { s.Suspect = &Suspicion{Differs: true} }),
+	ReqPromote:             promotes("b", PromoteNever),
+	"control-account":      at("b", func(f *Facts) { f.Denied.Control = "1045" }),
+	"replication-account":  at("b", func(f *Facts) { f.Denied.Replication = "1045" }),
+	"boots-closed":         at("b", func(f *Facts) { f.BootsOpen = true }),
+	"boots-unarmed":        at("b", func(f *Facts) { f.BootsArmed = true }),
+	"one-channel":          at("b", func(f *Facts) { f.Channels = []string{"ext"} }),
+	"source-delay":         at("b", func(f *Facts) { f.Link.Delay = Duration(time.Hour) }),
+	"clone":                set("b", "clone_valid_donor_list", "-"),
+}
+
+// TestEveryChoiceAsksTheTable is generated from the table: a new row with roles needs a breach.
+func TestEveryChoiceAsksTheTable(t *testing.T) {
+	protected, why := changed(t, set("abcd")).Protection()
+	require.True(t, protected, why)
+	for _, r := range Requirements {
+		if r.Bars|r.Weakens == 0 {
+			continue
+		}
+		t.Run(r.Name, func(t *testing.T) {
+			breach := breaches[r.Name]
+			require.NotNil(t, breach)
+			p := changed(t, breach)
+			require.True(t, p.Fails("b", r.Name))
+			protected, _ := p.Protection()
+			assert.Equal(t, (r.Bars|r.Weakens).Has(commits) && r.Name != ReqPromote, !protected, "unprotected")
+			assert.Equal(t, r.Bars.Has(AsSource), p.SourceFor("c").Name != "b", "no source")
+			assert.Equal(t, r.Bars.Has(AsAcker), !p.able(p.seen["b"].server), "no acker")
+			donor, _ := changed(t, breach, missed("c", Refused, time.Second)).Donor("d")
+			assert.Equal(t, r.Bars.Has(AsDonor), donor != "b", "no donor")
+			if stale, _ := p.Stale(); r.Bars.Has(AsReader) {
+				assert.Contains(t, stale, "b", "no reader")
+			}
+			heir, _ := changed(t, masterKilled, breach, missed("c", Refused, time.Hour)).Target()
+			assert.Equal(t, r.Bars.Has(AsMaster), heir != "b", "no heir")
+			if r.Skips != 0 {
+				findings, _ := p.Findings()
+				assert.NotNil(t, findings.Servers["c"].Suspect, "its replica is doubted")
+				assert.Nil(t, findings.Servers["d"].Suspect)
+			}
+		})
+	}
+}
+
+func TestEverySemiSyncClientIsAccountedFor(t *testing.T) {
+	protected, why := changed(t, stranger).Protection()
+	assert.False(t, protected)
+	assert.Contains(t, why, "at 10.9.9.9 run SET PERSIST rpl_semi_sync_replica_enabled = OFF")
+
+	dump := changed(t).Chain.Servers[3].UUID
+	protected, why = changed(t, stranger, at("a", func(f *Facts) { f.Replicas[0].UUID = dump })).Protection()
+	assert.False(t, protected)
+	assert.Contains(t, why, "d acknowledges for a")
+
+	reader := changed(t, stranger, at("a", func(f *Facts) { f.Replicas[0].SemiSync = false }))
+	assert.Equal(t, RuleHealthy, reader.Judge().Rule)
+	require.Len(t, reader.Warnings(), 1)
+	assert.Contains(t, reader.Warnings()[0].Text, "10.9.9.9")
+	assert.Contains(t, reader.LeftOutside(), "10.9.9.9")
+}
+
+func TestAckersInTheMastersZoneAreWarnedOf(t *testing.T) {
+	assert.Empty(t, changed(t).Warnings())
+	assert.Len(t, changed(t, allAck).Warnings(), 1)
+	assert.Empty(t, changed(t, allAck, func(c *Case) { c.Chain.Acks = 2 }).Warnings(), "the second comes from another zone")
+}
+
+func TestWhichHeirComesFirst(t *testing.T) {
+	written := at("b", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(f.UUID, 1, 1)) })
+	for name, against := range map[string]change{"preferred slave": promotes("c", PromotePrefer), "errant candidate": together(allAck, written)} {
+		heir, why := changed(t, masterKilled, against).Target()
+		assert.Equal(t, "c", heir, "%s: %s", name, why)
+	}
+	candidate, _ := changed(t, promotes("c", PromoteNever)).Chain.Promoted("b", In, "").At(Candidate)
+	assert.Equal(t, "a", candidate.Name)
+}
+
+func TestWhatARewindSavedCountsAsSaved(t *testing.T) {
+	cut := GTIDSpan(changed(t).Chain.Servers[2].UUID, 1, 1)
+	committed := together(listed("c", func(s *Server) { s.Standing = Quarantined }),
+		at("c", func(f *Facts) { f.Executed, f.Purged, f.ReplicaSemiSync = f.Executed.Union(cut), cut, false }))
+	assert.Equal(t, RuleServerQuarantined, changed(t, committed).Judge().Rule)
+	assert.Equal(t, RuleServerRebuild, changed(t, committed, func(c *Case) { c.Chain.Retired = cut }).Judge().Rule)
+}
