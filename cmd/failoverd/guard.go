@@ -24,6 +24,10 @@ that another server takes over sooner: without a guard nobody can tell whether i
 master that goes on after it was replaced is ended in the same way. systemd starts it again,
 and "failoverd rewind" takes back what nobody acknowledged.
 
+A deadAfter that you set in the inventory wins over that second. The guard does not kill a
+mysqld that is shutting down, or one with tables outside InnoDB. When it does not kill, it
+tells the leader why, and failoverd goes on as without a guard.
+
 It needs the same certificate as "failoverd rewind", and the right to end mysqld.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -98,18 +99,78 @@ func TestAKilledMasterComesBackWithoutACopy(t *testing.T) {
 }
 
 // TestAMasterThatHangsIsEndedByItsGuard: it is frozen while clients write, and would go on later with what they wait for.
+// The parts share one deployment, and each begins where the one before ended.
 func TestAMasterThatHangsIsEndedByItsGuard(t *testing.T) {
-	s := newStage(t, stage.Options{Rewind: true})
+	const deadAfter = "deadAfter: 10s"
+	s := newStage(t, stage.Options{Rewind: true, Rate: 20, Policy: []string{deadAfter}})
 	ctx := t.Context()
-	master := s.Master(ctx)
-	require.NoError(t, master.Freeze())
-	awaitWriting(t, s, 2)
-	awaitReplica(t, s, master)
+	part := func(name string, test func(t *testing.T, master *testenv.Server)) {
+		require.True(t, t.Run(name, func(t *testing.T) { test(t, s.Master(ctx)) }))
+	}
+	setPolicy := func(t *testing.T, lines string) {
+		_, err := s.Client.Apply(ctx, api.InventoryRequest{Inventory: strings.Replace(s.Inventory(), deadAfter, lines, 1)})
+		require.NoError(t, err)
+	}
+
+	part("a deadAfter that a person set wins", func(t *testing.T, master *testenv.Server) {
+		pid := master.PID()
+		require.NoError(t, master.Freeze())
+		require.Never(t, func() bool { return master.PID() != pid }, 3*time.Second, 20*time.Millisecond)
+		require.NoError(t, master.Thaw())
+		require.NoError(t, master.Exec(ctx, "CREATE TABLE shop.thawed (v INT PRIMARY KEY)"))
+		require.NoError(t, s.Await(ctx, "healthy", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleHealthy }))
+	})
+	part("the history names the kill", func(t *testing.T, master *testenv.Server) {
+		setPolicy(t, deadAfter+"\n    killAfter: 2s")
+		require.NoError(t, master.Freeze())
+		awaitWriting(t, s, 2)
+		awaitReplica(t, s, master)
+		assert.True(t, lastFailoverKilled(t, s, master))
+		said, err := s.Command(ctx, append([]string{"history", s.Product}, s.Flags...)...)
+		require.NoError(t, err, said)
+		assert.Contains(t, said, "killed")
+	})
+	part("a frozen master within the hold-down is failed over", func(t *testing.T, master *testenv.Server) {
+		require.NoError(t, master.Freeze())
+		awaitWriting(t, s, 3)
+		awaitReplica(t, s, master)
+		assert.True(t, lastFailoverKilled(t, s, master))
+	})
+	part("a clean shutdown is not killed", func(t *testing.T, master *testenv.Server) {
+		setPolicy(t, "holdDown: 1s") // and the default timeouts
+		stopped := make(chan error, 1)
+		go func() { stopped <- master.Stop(ctx) }()
+		require.Eventually(t, func() bool {
+			conn, err := net.DialTimeout("unix", master.Socket, patience)
+			return err != nil || conn.Close() != nil
+		}, patience, 10*time.Millisecond)
+		require.NoError(t, master.Freeze()) // as if it had much to flush
+		awaitWriting(t, s, 4)
+		awaitEpoch(t, s, 4)
+		require.NoError(t, master.Thaw())
+		require.NoError(t, <-stopped)
+		log, err := os.ReadFile(master.ErrorLog)
+		require.NoError(t, err)
+		assert.Contains(t, string(log), "Shutdown complete")
+		assert.False(t, lastFailoverKilled(t, s, master))
+	})
+
 	history, err := s.Client.History(ctx, s.Product, 100)
 	require.NoError(t, err)
 	for _, e := range history {
 		assert.NotEqual(t, string(promote.Rebuild), e.What)
 	}
+}
+
+// lastFailoverKilled says whether the history has a kill among the steps that replaced this master.
+func lastFailoverKilled(t *testing.T, s *stage.Stage, master *testenv.Server) bool {
+	t.Helper()
+	promotions, err := s.Promotions(t.Context())
+	require.NoError(t, err)
+	require.NotEmpty(t, promotions)
+	last := promotions[len(promotions)-1]
+	require.Equal(t, master.Name, last.From)
+	return slices.ContainsFunc(last.Phases, func(n promote.Note) bool { return strings.Contains(n.Text, "failoverd killed mysqld") })
 }
 
 func awaitReplica(t *testing.T, s *stage.Stage, old *testenv.Server) {
