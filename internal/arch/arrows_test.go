@@ -48,21 +48,24 @@ var arrows = map[string][]string{
 	"mysql": {"topology", "promote", "errant", "sqltext"},
 	"s3":    {"object", "owned"},
 	// They read and write whole servers for copies of them.
-	"mysql/dump":    {"topology", "snapshot", "mysql", "sqltext"},
-	"mysql/load":    {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "sqltext"},
-	"mysql/changes": {"topology", "snapshot", "snapshot/binlog", "mysql"},
-	"mysql/scratch": {"topology", "snapshot", "snapshot/restore", "mysql", "sqltext"},
-	"cluster":       {"pki", "stall"},
+	"mysql/dump":     {"topology", "snapshot", "mysql", "sqltext"},
+	"mysql/load":     {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "sqltext"},
+	"mysql/changes":  {"topology", "snapshot", "snapshot/binlog", "mysql"},
+	"mysql/scratch":  {"topology", "snapshot", "snapshot/restore", "mysql", "sqltext"},
+	"mysql/checksum": {"topology", "verify", "mysql", "sqltext"},
+	"cluster":        {"pki", "stall"},
 
 	"pki":       {"textfile"},
 	"config":    {"textfile"},
 	"inventory": {"topology", "textfile"},
 	"watcher":   {"topology", "promote", "journal", "publish", "stall"},
-	"api":       {"topology", "promote", "journal", "publish", "inventory", "pki", "views", "backup/wire", "follow/wire"},
+	"control":   {"topology", "promote", "journal", "publish", "inventory", "backup/wire", "follow/wire"},
+	"verify":    {"topology", "journal", "sqltext"},
+	"api":       {"control", "verify", "topology", "promote", "journal", "publish", "inventory", "pki", "views", "backup/wire", "follow/wire"},
 	"rewind":    {"topology", "object", "errant", "api"},
 	"login":     {"journal", "pki", "api"},
 	"panel":     {"topology", "promote", "journal", "publish", "api", "login", "backup/wire", "console"},
-	"sim":       {"topology", "promote", "journal", "publish", "watcher", "views"},
+	"sim":       {"topology", "promote", "journal", "publish", "watcher", "views", "control", "backup/wire"},
 	// What the commands and the demo print with.
 	"console": {"topology", "promote"},
 	// What tests of several packages share.
@@ -75,7 +78,7 @@ var arrows = map[string][]string{
 }
 
 // adapters are named by their wiring only.
-var adapters = []string{"internal/mysql", "internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/s3", "internal/cluster"}
+var adapters = []string{"internal/mysql", "internal/mysql/checksum", "internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/s3", "internal/cluster"}
 
 // realWorld may run processes: only tests, the demo and the stage know it.
 const realWorld = "testenv"
@@ -121,8 +124,8 @@ func TestOnlyWiringNamesAdapters(t *testing.T) {
 // homes says which packages alone may know another's technology.
 var homes = map[string][]string{
 	"github.com/aws/":                     {"internal/s3", "internal/follow/route53", "testenv"},
-	"github.com/go-sql-driver/":           {"internal/mysql", "testenv", "testenv/stage", "testenv/benchsnapshot", "testenv/benchproxy", "testenv/campaign", "testenv/demo", "internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
-	"database/sql":                        {"internal/mysql", "testenv", "testenv/stage", "testenv/benchproxy", "testenv/campaign", "testenv/demo", "internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
+	"github.com/go-sql-driver/":           {"internal/mysql", "internal/mysql/checksum", "testenv", "testenv/stage", "testenv/benchsnapshot", "testenv/benchproxy", "testenv/campaign", "testenv/demo", "internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
+	"database/sql":                        {"internal/mysql", "internal/mysql/checksum", "testenv/soak", "testenv", "testenv/stage", "testenv/benchproxy", "testenv/campaign", "testenv/demo", "internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
 	"github.com/go-mysql-org/":            {"internal/mysql", "internal/errant", "internal/rewind", "internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "testenv/farm"},
 	"github.com/hashicorp/raft":           {"internal/cluster"},
 	"go.etcd.io/bbolt":                    {"internal/cluster"},

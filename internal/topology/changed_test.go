@@ -152,6 +152,8 @@ var changedCases = []struct {
 		together(listed("d", func(s *Server) { s.Standing = Maintenance }), at("d", func(f *Facts) { f.Link.SQLError = "1062" }))},
 
 	{"a stranger acknowledges", RuleUnknownAcker, "a", stranger},
+	{"armed in maintenance", RuleUnknownAcker, "d",
+		together(listed("d", func(s *Server) { s.Standing = Maintenance }), at("d", func(f *Facts) { f.ReplicaSemiSync = true }))},
 	{"more clients than ackers", RuleUnknownAcker, "a", at("a", func(f *Facts) { f.Source.Clients = 2 })},
 	{"a stranger acknowledged", RuleMasterDeadNoTarget, "a", together(stranger, masterKilled)},
 	{"a new leader knows of the stranger", RuleMasterDeadNoTarget, "a",

@@ -16,10 +16,11 @@ type Outsider struct {
 // String names it and its source.
 func (o Outsider) String() string { return fmt.Sprintf("%s (replica of %s)", o.Host, o.Source) }
 
+const disarmSQL = "SET PERSIST rpl_semi_sync_replica_enabled = OFF; STOP REPLICA IO_THREAD; START REPLICA IO_THREAD"
+
 // Remedy says how its acknowledgements are ended.
 func (o Outsider) Remedy() string {
-	return fmt.Sprintf("at %s run SET PERSIST rpl_semi_sync_replica_enabled = OFF; STOP REPLICA IO_THREAD; START REPLICA IO_THREAD. "+
-		"If that host is gone, run KILL %d at %s", o.Host, o.Session, o.Source)
+	return fmt.Sprintf("at %s run %s. If that host is gone, run KILL %d at %s", o.Host, disarmSQL, o.Session, o.Source)
 }
 
 // Outsiders are those of all servers that take part.
@@ -98,6 +99,9 @@ func unknownAcker(p *Assessment) (found, bool) {
 				"acknowledged would be lost in a failover. Add it to the inventory, or %s", o, o.Remedy())}, true
 		}
 	}
+	if names := p.armedInMaintenance(); len(names) > 0 {
+		return found{server: names[0], why: fmt.Sprintf("%s is in maintenance and acknowledges for %s: there, run %s", names[0], p.master.Name, disarmSQL)}, true
+	}
 	// The count is all that watchers of earlier releases tell.
 	if mf := p.masterFacts(); mf != nil && mf.Source.Clients > max(len(p.Chain.Ackers), len(mf.Replicas)) {
 		return found{server: p.master.Name, why: fmt.Sprintf("%s has %d semi-sync clients, and only {%s} may acknowledge: "+
@@ -106,7 +110,7 @@ func unknownAcker(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// unknownAckers are the hosts outside the inventory that acknowledged for the master when it was last seen.
+// unknownAckers are the hosts outside the acker set that acknowledged for the master when it was last seen.
 func (p *Assessment) unknownAckers() []string {
 	switch {
 	case p.Chain.Policy.Durability != SemiSync:
@@ -114,7 +118,7 @@ func (p *Assessment) unknownAckers() []string {
 	case p.seen[p.master.Name].facts == nil:
 		return p.Chain.UnknownAckers
 	}
-	var hosts []string
+	hosts := p.armedInMaintenance()
 	for _, o := range p.Outsiders() {
 		if o.SemiSync && o.Source == p.master.Name {
 			hosts = append(hosts, o.Host)
@@ -122,4 +126,15 @@ func (p *Assessment) unknownAckers() []string {
 	}
 	slices.Sort(hosts)
 	return hosts
+}
+
+// armedInMaintenance are the servers at which a person switched semi-sync on. At any other server the rules switch it off.
+func (p *Assessment) armedInMaintenance() (names []string) {
+	for _, s := range p.Chain.Servers {
+		if seen := p.seen[s.Name]; s.Standing == Maintenance && !p.Chain.IsAcker(s.Name) && seen.up() && p.follows(seen, p.master) &&
+			seen.facts.ReplicaSemiSync && seen.facts.Link.IO != Off {
+			names = append(names, s.Name)
+		}
+	}
+	return names
 }

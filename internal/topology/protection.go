@@ -47,8 +47,8 @@ func (p *Assessment) clientsAccountedFor() string {
 	}
 	for _, s := range p.Chain.Servers {
 		if p.acksUnasked(s.Name) {
-			return fmt.Sprintf("%s acknowledges for %s and is not one of the ackers {%s}: switch rpl_semi_sync_replica_enabled off "+
-				"there, and restart its IO thread", s.Name, p.master.Name, join(p.Chain.Ackers))
+			return fmt.Sprintf("%s acknowledges for %s and is not one of the ackers {%s}: there, run %s",
+				s.Name, p.master.Name, join(p.Chain.Ackers), disarmSQL)
 		}
 	}
 	return ""
@@ -98,6 +98,9 @@ func (p *Assessment) rolesMet() string {
 	if candidate, _ := p.Chain.At(Candidate); candidate.Standing == In && candidate.Promote != PromoteNever {
 		if u := p.Barred(candidate.Name, AsMaster); u != nil {
 			return fmt.Sprintf("%s: %s", candidate.Name, u)
+		}
+		if s := p.seen[candidate.Name]; s.recent() && s.facts.Link != nil && s.facts.Link.SQL != On {
+			return "candidate " + candidate.Name + " does not apply what it receives"
 		}
 	}
 	return ""

@@ -13,7 +13,9 @@ import (
 // render is what the published file says of a chain. It depends on what the
 // watchers agreed on alone, so it changes with the journal and not with every hiccup.
 func render(c topology.Chain) publish.Product {
-	p := publish.Product{Epoch: c.Epoch, State: "healthy", Protected: c.AcksAtMaster() > 0 && len(c.UnknownAckers) == 0, Readers: []publish.Server{}}
+	barred := slices.ContainsFunc(c.Servers, func(s topology.Server) bool { return c.IsAcker(s.Name) && s.Barred.Has(topology.AsAcker) })
+	protected := c.AcksAtMaster() > 0 && len(c.UnknownAckers) == 0 && !barred
+	p := publish.Product{Epoch: c.Epoch, State: "healthy", Protected: protected, Readers: []publish.Server{}}
 	if !p.Protected {
 		p.State = "unprotected"
 	}
