@@ -65,7 +65,7 @@ var arrows = map[string][]string{
 	"rewind":    {"topology", "object", "errant", "api"},
 	"login":     {"journal", "pki", "api"},
 	"panel":     {"topology", "promote", "journal", "publish", "api", "login", "backup/wire", "console"},
-	"sim":       {"topology", "promote", "journal", "publish", "watcher", "views", "control", "backup/wire"},
+	"sim":       {"topology", "promote", "journal", "publish", "watcher", "views", "control", "backup", "backup/wire"},
 	// What the commands and the demo print with.
 	"console": {"topology", "promote"},
 	// What tests of several packages share.

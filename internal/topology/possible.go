@@ -20,6 +20,8 @@ func (p *Assessment) NoFailover() string {
 	for _, s := range p.Chain.Servers {
 		if seen := p.seen[s.Name]; seen.denied.Control != "" && (seen == heir || p.Chain.IsAcker(s.Name)) {
 			return "the control account does not work at " + s.Name + ": " + seen.denied.Control
+		} else if seen.denied.Replication != "" && seen == heir {
+			return "the replication account does not work at " + s.Name + ": " + seen.denied.Replication
 		}
 	}
 	if why := p.dropsTooMuch(); why != "" {
