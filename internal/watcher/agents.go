@@ -3,6 +3,7 @@ package watcher
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -23,7 +24,16 @@ type DumpServices interface {
 	Backups(product string, now time.Time) topology.Backups
 }
 
-// SetAgents tells the watcher of those who act for it on other hosts. It must be called before Run and Case.
+// noAgents stands for both until SetAgents is called.
+type noAgents struct{}
+
+func (noAgents) Guarded(topology.Chain) []string { return nil }
+
+func (noAgents) Kill(context.Context, topology.Server, string) error { return errors.ErrUnsupported }
+
+func (noAgents) Backups(string, time.Time) topology.Backups { return topology.Backups{} }
+
+// SetAgents tells the watcher of those who act for it on other hosts. Call it before Run and Case.
 func (w *Watcher) SetAgents(guards Guards, dumps DumpServices) { w.guards, w.dumps = guards, dumps }
 
 func (a *around) Guarded(chain topology.Chain) []string { return a.w.guards.Guarded(chain) }

@@ -125,6 +125,7 @@ func New(cfg Config) *Watcher {
 	}
 	w.machine = newMachine(w.serveHead, w.journalMoved)
 	w.marks = marks{machine: w.machine, propose: w.Propose, together: func() bool { return cfg.MarksTogether != nil && cfg.MarksTogether(cfg.Peers.Others()) }}
+	w.SetAgents(noAgents{}, noAgents{})
 	w.stalls = stall.New()
 	w.probers = newProbers(cfg.ID, monitoredProbes(w.stalls, cfg.Dial), w.wake)
 	w.probers.pace.told = w.slowed
