@@ -43,7 +43,7 @@ func (p *dumpParts) refill(ctx context.Context, repository *snapshot.Repository,
 		return backup.Refilled{}, err
 	}
 	for _, n := range done.Report.Notes {
-		p.log.Warn("restored otherwise than it was", "server", order.Server, "note", n.Text)
+		p.log.Warn("restored server differs from the backup", "server", order.Server, "note", n.Text)
 	}
 	what := "snapshot " + choice.Manifest.ID
 	if choice.History != nil && done.Replayed > 0 {

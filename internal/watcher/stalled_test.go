@@ -82,7 +82,8 @@ func (s *stubborn) Ping(ctx context.Context) (topology.Contact, error) {
 
 func (s *stubborn) Look(context.Context) (*topology.Facts, error) {
 	if s.proposals.Load() {
-		return &topology.Facts{UUID: "another server's"}, nil
+		data := topology.GTIDSpan("11111111-0000-4000-8000-000000000000", 1, 9) // the UUID of an emptied server is not noted
+		return &topology.Facts{UUID: "another server's", Executed: data}, nil
 	}
 	return &topology.Facts{UUID: "its own"}, nil
 }
