@@ -71,6 +71,7 @@ func (slowStore) Resign() {}
 type stubborn struct {
 	fakeProbe
 	*hangs
+	name string
 }
 
 func (s *stubborn) Ping(ctx context.Context) (topology.Contact, error) {
@@ -83,9 +84,9 @@ func (s *stubborn) Ping(ctx context.Context) (topology.Contact, error) {
 func (s *stubborn) Look(context.Context) (*topology.Facts, error) {
 	if s.proposals.Load() {
 		data := topology.GTIDSpan("11111111-0000-4000-8000-000000000000", 1, 9) // the UUID of an emptied server is not noted
-		return &topology.Facts{UUID: "another server's", Executed: data}, nil
+		return &topology.Facts{UUID: "new " + s.name, Executed: data}, nil
 	}
-	return &topology.Facts{UUID: "its own"}, nil
+	return &topology.Facts{UUID: s.name}, nil
 }
 
 // leading runs a leading watcher with one product in a bubble. Its object store and both other watchers hang.
@@ -94,8 +95,8 @@ func leading(t *testing.T, test func(t *testing.T, w *Watcher, h *hangs)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &hangs{release: make(chan struct{})}
 		w := New(Config{ID: "w1", Logger: hclog.NewNullLogger(), Peers: &fakePeers{members: []string{"w3"}},
-			Dial: func(topology.Server) Probe {
-				return &stubborn{fakeProbe{contact: topology.Answered}, h}
+			Dial: func(s topology.Server) Probe {
+				return &stubborn{fakeProbe{contact: topology.Answered}, h, s.Name}
 			},
 			Open:         func(topology.Server, func(context.Context) error) promote.Server { return nil },
 			NewPublisher: func(func(context.Context, *publish.Head) error) Publisher { return slowStore{} },
