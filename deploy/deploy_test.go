@@ -195,7 +195,7 @@ var (
 func TestServerExampleMeetsTheRequirements(t *testing.T) {
 	given := settings(t)
 	held := 0
-	for _, r := range mysql.Requirements() {
+	for _, r := range topology.Requirements {
 		m := lineForFile.FindStringSubmatch(r.Mend)
 		if m == nil {
 			m = lineForRoot.FindStringSubmatch(r.Mend)
@@ -211,7 +211,7 @@ func TestServerExampleMeetsTheRequirements(t *testing.T) {
 		assert.NotEmpty(t, given[name])
 	}
 	text := read(t, "my.cnf")
-	for _, r := range mysql.Requirements() {
+	for _, r := range topology.Requirements {
 		if _, plugin, ok := strings.Cut(r.Mend, "INSTALL PLUGIN "); ok {
 			name, library, _ := strings.Cut(plugin, " SONAME ")
 			assert.Contains(t, text, "\nplugin_load_add = "+name+"="+strings.Trim(library, "'")+"\n", r.Name)
@@ -248,8 +248,10 @@ func TestServerStartsWithTheExample(t *testing.T) {
 			assert.Equal(t, mysql.OK, f.Level, "%s: %s", f.Requirement, f.Found)
 		}
 	}
-	for _, r := range mysql.Requirements() {
-		assert.Contains(t, levels, r.Name, "what was examined: %v", slices.Sorted(maps.Keys(levels)))
+	for _, r := range topology.Requirements {
+		if r.Bars|r.Weakens != 0 {
+			assert.Contains(t, levels, r.Name, "what was examined: %v", slices.Sorted(maps.Keys(levels)))
+		}
 	}
 }
 

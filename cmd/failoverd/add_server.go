@@ -267,9 +267,12 @@ func (c *cli) changeFor(ctx context.Context, client *api.Client, a addition, dry
 		chain := chains[at]
 		chain.Servers = append(chain.Servers, a.server)
 		ask := api.InventoryRequest{Inventory: inventory.Print([]topology.Chain{chain}), Was: present.Inventory, DryRun: dryRun}
+		if a.replace {
+			ask.ReplaceData = []string{a.product + "/" + a.server.Name}
+		}
 		change, err := client.Apply(ctx, ask)
 		var refused *api.Error
-		if !errors.As(err, &refused) || time.Now().After(end) {
+		if !errors.As(err, &refused) || len(refused.Reasons) > 0 || time.Now().After(end) {
 			return change, err
 		}
 		if refused.Code != api.Stale {

@@ -42,7 +42,10 @@ it does. Products that are not in the file stay, unless --prune.
         - {name: db4, host: 10.0.0.4, port: 3306, zone: c, seat: dump}
 
 The file's seats count when a server is new. Later promotions move them, and
-applying the old file again moves nothing back.`,
+applying the old file again moves nothing back.
+
+A server can be in the inventory only once, and one with foreign data is refused.
+Before a server or a product is removed, failoverd switches semi-sync off there.`,
 		Example: `  failoverd inventory > products.yaml
   failoverd apply -f products.yaml --dry-run
   failoverd apply -f products.yaml --yes`,
@@ -124,6 +127,9 @@ func (c *cli) applyChange(ctx context.Context, client *api.Client, a application
 	change, err := client.Apply(ctx, ask)
 	if err == nil && a.output == asTable {
 		fmt.Fprintln(c.out, c.paint(console.Good, "applied"))
+		for _, left := range change.Left {
+			c.say(c.paint(console.Warn, "left to do")+": ", left)
+		}
 	}
 	return change, err
 }
@@ -153,6 +159,9 @@ func (c *cli) printChange(change api.InventoryChange) {
 	}
 	for _, note := range change.Notes {
 		c.say("note: ", note)
+	}
+	for _, left := range change.Left {
+		c.say("will be left to you: ", left)
 	}
 	for _, f := range change.Findings {
 		c.printFinding(f)

@@ -46,6 +46,10 @@ func arrivalOf(p api.Product, name string, replace bool) arrival {
 		return arrival{plan: p.Open.Plan.ID, text: console.Progress(*p.Open)}
 	case s.Standing == topology.Maintenance:
 		return arrival{stuck: fmt.Sprintf("%s is in maintenance: %s", name, s.Why), help: fmt.Sprintf("\"failoverd maintenance %s %s --end\" ends it", p.Name, name)}
+	case s.Excluded && holdsForeignData(*s):
+		return arrival{copy: true, text: name + " has nothing of this chain"} // orderCopy refuses unless its data was given up
+	case s.Excluded:
+		return arrival{stuck: console.Unmet(name, s.Unmet[0]), help: "the same command again follows it"}
 	case !s.Up || s.Facts == nil:
 		return arrival{text: fmt.Sprintf("%s does not answer the watchers yet (%s)", name, s.Contacts)}
 	case s.Standing == topology.In:
@@ -69,6 +73,10 @@ func arrivalOf(p api.Product, name string, replace bool) arrival {
 		return arrival{stuck: fmt.Sprintf("%s is in the inventory, and %s is paused: %s", name, p.Name, p.Pause.Reason), help: fmt.Sprintf("\"failoverd resume %s\" ends the pause", p.Name)}
 	}
 	return arrival{text: name + " is compared with the master"}
+}
+
+func holdsForeignData(s api.Server) bool {
+	return slices.ContainsFunc(s.Unmet, func(u topology.Unmet) bool { return u.Requirement == topology.ReqForeignData })
 }
 
 // nothingOf says that a server has executed nothing that the master has.
@@ -149,7 +157,16 @@ func (c *cli) orderCopy(ctx context.Context, client *api.Client, a addition, p a
 	if len(strange) > 0 {
 		return a.refusal(strange)
 	}
-	_, err = client.Rebuild(ctx, a.product, api.RebuildRequest{Server: a.server.Name, Reason: a.because(), Epoch: p.Epoch})
+	ask := api.RebuildRequest{Server: a.server.Name, Reason: a.because(), Epoch: p.Epoch}
+	if a.replace && slices.ContainsFunc(p.Servers, func(s api.Server) bool { return s.Name == a.server.Name && holdsForeignData(s) }) {
+		// --replace-data gives up the foreign data, which is one reason. It accepts no other loss.
+		dry, err := client.Rebuild(ctx, a.product, api.RebuildRequest{Server: a.server.Name, AcceptDataLoss: true, DryRun: true})
+		if err != nil {
+			return err
+		}
+		ask.AcceptDataLoss = dry.Plan.Loss != nil && len(dry.Plan.Loss.Reasons) == 1
+	}
+	_, err = client.Rebuild(ctx, a.product, ask)
 	return err
 }
 

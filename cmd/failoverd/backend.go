@@ -171,8 +171,9 @@ func (b *backend) Adopt(ctx context.Context, product, addr string) (topology.Cha
 }
 
 // Examine implements api.Backend.
-func (b *backend) Examine(ctx context.Context, chain topology.Chain) []api.Finding {
-	return findings(chain.Product, mysql.ExamineChain(ctx, chain, b.parts.credentials))
+func (b *backend) Examine(ctx context.Context, chain topology.Chain) ([]api.Finding, map[string]topology.Facts) {
+	found, facts := mysql.InspectChain(ctx, chain, b.parts.credentials)
+	return findings(chain.Product, found), facts
 }
 
 // findings puts the adapter's findings into the API's words.

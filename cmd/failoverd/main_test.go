@@ -503,7 +503,7 @@ func TestApply(t *testing.T) {
 	code, _, errs = s.run("apply --yes -f " + path)
 	assert.Equal(t, exitDone, code, errs)
 
-	s.in = "products: {}\n"
+	s.in, s.backend.Runs = "products: {}\n", true
 	code, out, _ = s.run("apply --yes --prune -f -")
 	assert.Equal(t, exitDone, code, out)
 	assert.Empty(t, s.backend.State().Products)

@@ -38,8 +38,8 @@ type Backend interface {
 	// what in it is not yet as failoverd needs it. It changes nothing.
 	Adopt(ctx context.Context, product, addr string) (topology.Chain, []Finding, error)
 	// Examine examines the servers of a chain, in the journal or not. It changes
-	// nothing; a server that cannot be reached is a finding.
-	Examine(ctx context.Context, chain topology.Chain) []Finding
+	// nothing; a server that cannot be reached is a finding. The facts are those of the others, by name.
+	Examine(ctx context.Context, chain topology.Chain) ([]Finding, map[string]topology.Facts)
 	// Stores are those of the published config, the first one first, as far as this watcher knows.
 	Stores() []ConfigStore
 	// Versions are up to n versions of the published config that an object store has, the newest first.

@@ -2,10 +2,12 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/inventory"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -53,51 +55,71 @@ func (h *handler) changeInventory(ctx context.Context, c *call) (any, error) {
 	if err != nil || !change.Changed {
 		return change, err
 	}
-	if h.publishable != nil && len(wanted) > 0 {
-		if err := h.publishable(merged(state, wanted, ask.Remove)); err != nil {
-			return nil, &Error{Code: Refused, Message: err.Error(), Help: "give some of the products to other watchers"}
-		}
-	}
-	if ask.DryRun {
-		change.Findings = h.problems(ctx, state, wanted)
-		h.dryRun.keep(ask.Inventory, h.now(), change.Findings)
-		return change, nil
-	}
-	var known bool
-	if change.Findings, known = h.dryRun.take(ask.Inventory, h.now()); !known {
-		change.Findings = h.problems(ctx, state, wanted)
-	}
-	h.inventory.Lock()
-	defer h.inventory.Unlock()
-	if err := ask.stale(h.backend.State()); err != nil { // examining the servers takes a while
-		return nil, err
-	}
-	_, err = h.backend.Propose(ctx, journal.Command{At: h.now(), Actor: c.actor, Via: c.via, Inventory: &journal.Inventory{Chains: wanted, Remove: ask.Remove}})
+	edit, err := h.editOf(state, wanted, ask)
 	if err != nil {
 		return nil, err
 	}
-	change.Applied = true
-	return change, nil
+	found, known := h.dryRun.take(ask.Inventory, h.now())
+	if !known || ask.DryRun {
+		found = h.examine(ctx, edit)
+	}
+	if !ask.DryRun {
+		h.inventory.Lock()
+		defer h.inventory.Unlock()
+		if edit, err = h.editOf(h.backend.State(), wanted, ask); err != nil { // examining the servers takes a while
+			return nil, err
+		}
+	}
+	edit.Facts, edit.ForeignData, change.Findings = found.facts, found.foreignData, found.problems
+	if err := edit.Check(); err != nil {
+		return nil, err
+	}
+	change.Notes = append(change.Notes, edit.ReleaseNotes()...)
+	if ask.DryRun {
+		h.dryRun.keep(ask.Inventory, h.now(), found)
+		change.Left, err = h.editor(c).Preview(ctx, edit)
+		return change, err
+	}
+	change.Left, err = h.editor(c).Apply(ctx, edit, journal.Inventory{Chains: wanted, Remove: ask.Remove})
+	if errors.Is(err, control.ErrHalfRemoved) {
+		return nil, &Error{Code: UnknownOutcome, Message: err.Error(), Help: helpHalfRemoved}
+	}
+	change.Applied = err == nil
+	return change, err
 }
+
+const helpHalfRemoved = `apply the same inventory again to finish it. To keep a product after all: "failoverd mode PRODUCT auto". ` +
+	`To keep a server: "failoverd maintenance PRODUCT SERVER --end"`
 
 // maxInventory is for tens of thousands of chains, twice.
 const maxInventory = 32 << 20
 
-// merged are all chains after the change.
-func merged(state *journal.State, wanted []topology.Chain, remove []string) []topology.Chain {
-	all := map[string]topology.Chain{}
-	for name, p := range state.Products {
-		all[name] = p.Chain
+func (h *handler) editor(c *call) control.InventoryEditor {
+	look := func(ctx context.Context, product string) (topology.Case, error) {
+		live, err := h.backend.Live(ctx, product, true)
+		return live.Case, err
 	}
-	for _, want := range wanted {
-		if chain, err := state.Merge(want); err == nil {
-			all[want.Product] = chain
+	return control.InventoryEditor{Journal: h.backend, Look: look, Now: h.now, Actor: c.actor, Via: c.via}
+}
+
+// editOf is what the request makes of this state.
+func (h *handler) editOf(state *journal.State, wanted []topology.Chain, ask InventoryRequest) (edit control.InventoryChange, err error) {
+	if err := ask.stale(state); err != nil {
+		return edit, err
+	}
+	if edit, err = control.NewInventoryChange(state, journal.Inventory{Chains: wanted, Remove: ask.Remove}); err != nil {
+		return edit, err
+	}
+	if h.publishable != nil && len(wanted) > 0 {
+		if err := h.publishable(slices.Collect(maps.Values(edit.After))); err != nil {
+			return edit, &Error{Code: Refused, Message: err.Error(), Help: "give some of the products to other watchers"}
 		}
 	}
-	for _, name := range remove {
-		delete(all, name)
+	if h.published != nil && h.published() != nil {
+		edit.Published = slices.Collect(maps.Keys(h.published().Document.Products))
 	}
-	return slices.Collect(maps.Values(all))
+	edit.ReplaceData = ask.ReplaceData
+	return edit, nil
 }
 
 // compare says what a request would change.
@@ -132,7 +154,7 @@ func compare(state *journal.State, wanted []topology.Chain, remove []string) (In
 				Plan: p.Open.Plan.ID, Help: fmt.Sprintf("wait for its end: \"failoverd wait %d\"", p.Open.Plan.ID)}
 		}
 		before = append(before, p.Chain)
-		say("%s is removed from failoverd: its servers stay as they are and are no longer watched", name)
+		say("%s is removed from failoverd: its servers go on replicating and are no longer watched", name)
 	}
 	change.Diff = inventory.Diff(before, after)
 	change.Changed = change.Diff != ""

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"strings"
 
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -46,9 +45,10 @@ func (h *handler) rebuild(ctx context.Context, by control.Caller, product string
 // do not see them, so the servers are examined.
 func (h *handler) foreignTables(ctx context.Context, chain topology.Chain) map[string][]string {
 	out := map[string][]string{}
-	for _, f := range h.backend.Examine(ctx, chain) {
-		if f.Check == "engines" && f.Level != LevelOK {
-			out[f.Server] = strings.Split(f.Found, ", ")
+	_, facts := h.backend.Examine(ctx, chain)
+	for name, f := range facts {
+		if len(f.ForeignTables) > 0 {
+			out[name] = f.ForeignTables
 		}
 	}
 	return out

@@ -252,7 +252,7 @@ func TestAnOrderLearnsTheNumberOfItsOwnPlan(t *testing.T) {
 
 func TestTablesThatACopyLacksAreNamedBeforeARebuild(t *testing.T) {
 	b, url := quarantined(t)
-	b.Findings = []api.Finding{{Server: "db4", Check: "engines", Level: api.LevelWarn, Text: "shop.old (MyISAM): they arrive empty", Found: "shop.old (MyISAM)"}}
+	b.FactsAt = map[string]topology.Facts{"10.0.0.4:3306": {ForeignTables: []string{"shop.old (MyISAM)"}}}
 	e := refusal(t, "POST", url+"/v1/products/shop/rebuild", `{"server":"db3","from":"db4"}`, http.StatusConflict)
 	assert.Contains(t, said(e), "shop.old (MyISAM)")
 	assert.NotContains(t, said(e), "arrive empty")

@@ -74,7 +74,8 @@ func (h *handler) doctor(ctx context.Context, c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append([]Finding{}, h.backend.Examine(ctx, p.Chain)...), nil
+	found, _ := h.backend.Examine(ctx, p.Chain)
+	return append([]Finding{}, found...), nil
 }
 
 func (h *handler) commit(ctx context.Context, c journal.Command) (any, error) {

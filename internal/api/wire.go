@@ -66,9 +66,11 @@ type InventoryReply struct {
 type InventoryRequest struct {
 	// Inventory is YAML; see package inventory.
 	Inventory string `json:"inventory"`
-	// Remove names products to forget. Their servers are left as they are.
+	// Remove names products to forget. failoverd switches semi-sync off at their servers first.
 	Remove []string `json:"remove,omitempty"`
 	DryRun bool     `json:"dryRun,omitempty"`
+	// ReplaceData names new servers, as PRODUCT/SERVER, that are taken although they hold foreign data.
+	ReplaceData []string `json:"replaceData,omitempty"`
 	// Was, unless empty, is the whole inventory as the caller read it: the request is stale when it is
 	// another by now, so that of two changes at a time none undoes the other.
 	Was string `json:"was,omitempty"`
@@ -82,6 +84,8 @@ type InventoryChange struct {
 	Diff string `json:"diff"`
 	// Notes say what in the request has no effect, and what would have one.
 	Notes []string `json:"notes"`
+	// Left is what a person has to do at servers that leave the inventory, because failoverd cannot.
+	Left []string `json:"left,omitempty"`
 	// Findings are what "doctor" has to say of the servers, without what is well.
 	Findings []Finding `json:"findings,omitempty"`
 }

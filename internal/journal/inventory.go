@@ -2,9 +2,23 @@ package journal
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/failoverd/failoverd/internal/topology"
 )
+
+// productAdded is the entry of the history with which a product begins.
+const productAdded = "product added"
+
+// Planned says that a plan has run for the product since it was added, as far as the history reaches.
+func (s *State) Planned(product string) bool {
+	for _, e := range slices.Backward(s.History) {
+		if e.Product == product && (e.Plan != 0 || e.What == productAdded) {
+			return e.Plan != 0
+		}
+	}
+	return false
+}
 
 // inventory sets the inventories that operators wrote. What failoverd itself
 // moves (seats, standing, epoch, ackers) stays with the servers that are known.
@@ -32,7 +46,7 @@ func (s *State) inventory(index uint64, c Command) error {
 		if p, ok := s.Products[wanted.Product]; ok {
 			p.Chain = chain
 		} else {
-			what = "product added"
+			what = productAdded
 			s.Products[wanted.Product] = &Product{Chain: chain}
 		}
 		s.record(Entry{ID: index, At: c.At, Product: wanted.Product, What: what, Actor: c.Actor, Via: c.Via, Epoch: chain.Epoch})

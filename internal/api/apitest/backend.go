@@ -31,6 +31,8 @@ type Backend struct {
 	// Findings are what Adopt and Doctor answer, Found the chain that Adopt finds.
 	Findings []api.Finding
 	Found    topology.Chain
+	// FactsAt are the facts that Examine finds, by address.
+	FactsAt map[string]topology.Facts
 	// Examined is how many chains Examine was asked for, each of which takes ExamineTakes.
 	Examined     int
 	ExamineTakes time.Duration
@@ -277,12 +279,18 @@ func (b *Backend) Adopt(_ context.Context, product, _ string) (topology.Chain, [
 }
 
 // Examine implements api.Backend.
-func (b *Backend) Examine(context.Context, topology.Chain) []api.Finding {
+func (b *Backend) Examine(_ context.Context, chain topology.Chain) ([]api.Finding, map[string]topology.Facts) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.Examined++
 	b.Clock = b.Clock.Add(b.ExamineTakes)
-	return b.Findings
+	facts := map[string]topology.Facts{}
+	for _, s := range chain.Servers {
+		if f, answers := b.FactsAt[s.Addr()]; answers {
+			facts[s.Name] = f
+		}
+	}
+	return b.Findings, facts
 }
 
 // Stores implements api.Backend.
