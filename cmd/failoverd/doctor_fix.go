@@ -72,7 +72,7 @@ func (c *cli) fix(ctx context.Context, f fixing) error {
 func (c *cli) chainsToFix(ctx context.Context, f fixing) ([]topology.Chain, error) {
 	if f.addr != "" {
 		server, err := serverAt(f.addr)
-		return []topology.Chain{{Policy: topology.DefaultPolicy(), Servers: []topology.Server{server}}}, err
+		return []topology.Chain{mysql.Alone(server)}, err
 	}
 	client, err := c.client()
 	if err != nil {

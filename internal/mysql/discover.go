@@ -29,8 +29,8 @@ func Discover(ctx context.Context, addr string, c Credentials) (topology.Chain, 
 		next := w.queue[0]
 		w.queue = w.queue[1:]
 		if err := w.visit(ctx, next.addr, next.uuid); err != nil && !next.guess {
-			w.findings = append(w.findings, Finding{"reachable", next.addr, Fail, err.Error(),
-				"it belongs to the chain: " + next.why, "open the way to it, or create the accounts there"})
+			w.findings = append(w.findings, about(next.addr).unmet("reachable", next.why+": "+err.Error()).
+				mendBy("open the way to it, or create the accounts there"))
 		}
 	}
 	chain, findings := seatsOf(w.stops)
@@ -86,8 +86,8 @@ func (w *walk) visit(ctx context.Context, addr, uuid string) error {
 		return err
 	}
 	if other := w.twin(facts.UUID, place); other != "" {
-		w.findings = append(w.findings, Finding{"server-uuid", addr, Fail, fmt.Sprintf("%s and %s have the same server_uuid %s: %s is left out", other, addr, facts.UUID, addr),
-			"one was made from the files of the other; replication tells servers apart by their UUID", "at the copy: stop mysqld, remove auto.cnf from its data directory, start it; then adopt again"})
+		w.findings = append(w.findings, about(addr).unmet("server-uuid",
+			fmt.Sprintf("%s and %s have the same server_uuid %s: %s is left out", other, addr, facts.UUID, addr)))
 		return nil
 	}
 	if w.met(facts.UUID) || uuid != "" && uuid != facts.UUID {
@@ -99,8 +99,8 @@ func (w *walk) visit(ctx context.Context, addr, uuid string) error {
 	}
 	replicas, peers, err := w.replicasOf(ctx, addr)
 	if err != nil {
-		w.findings = append(w.findings, Finding{"replicas", addr, Warn, err.Error(),
-			"replicas are found with the replication account", "GRANT REPLICATION SLAVE ON *.* TO " + grantee(w.credentials.Replication.Account)})
+		w.findings = append(w.findings, about(addr).unmet("replicas", err.Error()).
+			mendBy("GRANT REPLICATION SLAVE ON *.* TO "+grantee(w.credentials.Replication.Account)))
 		return nil
 	}
 	for _, r := range replicas {
@@ -142,8 +142,7 @@ func numbered(chain topology.Chain) []Finding {
 	if len(names) == 0 {
 		return nil
 	}
-	return []Finding{{"server-name", "", Warn, "named after their IP address: " + strings.Join(names, ", "),
-		"the name stays when the server gets another address", "change name: of each server in the inventory before you apply it"}}
+	return []Finding{wholeChain.unmet("server-name", "named after their IP address: "+strings.Join(names, ", "))}
 }
 
 // missing names the replicas that report no address and were not found otherwise.
@@ -151,8 +150,9 @@ func (w *walk) missing() []Finding {
 	var out []Finding
 	for _, n := range w.nameless {
 		if !w.met(n.uuid) {
-			out = append(out, Finding{"report-host", n.uuid, Fail, "a replica of " + n.addr + " that reports no address and was not found",
-				"a source tells its replicas' addresses only if they report them", "my.cnf on that server: report_host = <its name>, then restart"})
+			f := about(n.uuid).unmet("report-host", "a replica of "+n.addr+" that reports no address and was not found")
+			f.Level = Fail // the inventory lacks a server
+			out = append(out, f)
 		}
 	}
 	return out

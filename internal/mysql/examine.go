@@ -20,6 +20,7 @@ type Examination struct {
 	// Facts are nil when no account could log in.
 	Facts    *topology.Facts
 	Findings []Finding
+	at       position
 	gathered examined
 }
 
@@ -28,12 +29,16 @@ type Examination struct {
 // account that cannot log in, is a finding. What a server must be may depend on
 // its chain, which ExamineChain knows.
 func Examine(ctx context.Context, server topology.Server, c Credentials) Examination {
-	return examine(ctx, alone(server), c)
+	return examineAll(ctx, Alone(server), c)[0]
 }
 
+// The rows about accounts that doctor checks by logging in.
+const controlAccount, replicationAccount = "control-account", "replication-account"
+
+// examine reads a server and tries its accounts.
 func examine(ctx context.Context, at position, c Credentials) Examination {
 	server := at.server
-	x := Examination{Server: server}
+	x := Examination{Server: server, at: at}
 	control := x.login(ctx, c, c.Control, versionSQL)
 	defer control.leave()
 	version, contact, err := control.version(ctx)
@@ -41,20 +46,19 @@ func examine(ctx context.Context, at position, c Credentials) Examination {
 		version, contact, err = versionOf(ctx, server, c)
 	}
 	if version == "" {
-		x.add(reachable(server, contact, err, c.Probe))
+		x.add(reachable(at, contact, err, c.Probe))
 		return x
 	}
 	if !versionSupported(version) {
-		x.add(Finding{"version", server.Name, Fail, version, "semi-sync and replication statements need MySQL 8.0.26 or later; MariaDB is another product",
-			"install MySQL 8.4 or later"})
+		x.add(at.unmet("version", version))
 		return x
 	}
-	x.add(Finding{Requirement: "version", Server: server.Name, Level: OK, Found: version})
+	x.add(at.met("version", version))
 	probe := x.login(ctx, c, c.Probe)
 	defer probe.leave()
 	observes := x.account(ctx, "probe-account", probe, nil)
-	promotes := x.account(ctx, "control-account", control, privilegesAt(version, controlPrivileges))
-	x.replicationAccount(ctx, c)
+	promotes := x.account(ctx, controlAccount, control, privilegesAt(version, controlPrivileges))
+	x.replicationAccount(ctx, control, c.Replication.Account)
 	if !observes && !promotes {
 		return x
 	}
@@ -64,11 +68,10 @@ func examine(ctx context.Context, at position, c Credentials) Examination {
 	}
 	e, err := gather(ctx, at, c, by)
 	if err != nil {
-		x.add(Finding{"facts", server.Name, Fail, err.Error(), "without facts nothing can be decided", "grant the accounts' privileges, then examine again"})
+		x.add(at.unmet("facts", err.Error()))
 		return x
 	}
 	x.Facts, x.gathered = &e.facts, e
-	x.Findings = append(x.Findings, judge(server.Name, e)...)
 	return x
 }
 
@@ -113,8 +116,8 @@ func plainVersion(ctx context.Context, cfg Config) (version string, err error) {
 }
 
 // reachable is the finding for a server of which nothing could be learnt.
-func reachable(server topology.Server, contact topology.Contact, err error, account Account) Finding {
-	f := Finding{"reachable", server.Name, Fail, fmt.Sprintf("%s: %v", contact, err), "failoverd can only look after servers that it reaches", ""}
+func reachable(at position, contact topology.Contact, err error, account Account) Finding {
+	server, f := at.server, at.unmet("reachable", fmt.Sprintf("%s: %v", contact, err))
 	switch contact {
 	case topology.Refused:
 		f.Mend = "start mysqld on " + server.Addr() + ", or correct the address; my.cnf: bind_address must cover it"
@@ -123,32 +126,26 @@ func reachable(server topology.Server, contact topology.Contact, err error, acco
 	case topology.Busy:
 		f.Mend = "SET PERSIST max_connections = <more>"
 	case topology.Denied:
-		f.Requirement, f.Mend = "accounts", "correct the accounts' passwords in the configuration, or create the accounts: failoverd prints the statements"
+		f = at.unmet("accounts", f.Found)
 	case topology.Offline:
 		f.Mend = "SET GLOBAL offline_mode = OFF, once it is closed: a fence may not have been finished"
-	default:
-		f.Mend = "check the host name, and that both sides agree on TLS"
 	}
-	if mend := mendLogin(err, account); mend != "" {
-		f.Mend = mend
-	}
-	return f
+	return f.mendBy(mendLogin(err, account))
 }
 
 // account checks that an account can log in and has its privileges.
 func (x *Examination) account(ctx context.Context, name string, g *guest, privileges []string) bool {
-	why := "watchers observe with the probe account and promote with the control account"
 	a := g.cfg.Account
 	lines, err := g.grants(ctx)
 	if err != nil {
 		mend := cmp.Or(mendLogin(err, a), "ALTER USER "+grantee(a)+" IDENTIFIED BY '<the configured password>' ACCOUNT UNLOCK, or CREATE USER it first")
-		x.add(Finding{name, x.Server.Name, Fail, err.Error(), why, mend})
+		x.add(x.at.unmet(name, err.Error()).mendBy(mend))
 		return false
 	}
 	x.lasts(ctx, g, name)
 	missing := missingGrants(lines, privileges, replicationTables)
 	if len(missing) == 0 {
-		x.add(Finding{name, x.Server.Name, OK, "has its privileges", why, ""})
+		x.add(x.at.met(name, "has its privileges"))
 		return true
 	}
 	var mend []string
@@ -160,42 +157,46 @@ func (x *Examination) account(ctx context.Context, name string, g *guest, privil
 			mend = append(mend, grant)
 		}
 	}
-	level := Warn
-	for _, m := range missing {
-		if !slices.Contains(laterPrivileges, strings.TrimSuffix(m, " ON *.*")) {
-			level = Fail
-		}
+	grave := name == controlAccount && len(essentialMissing(lines)) > 0 ||
+		slices.ContainsFunc(missing, func(m string) bool { return !slices.Contains(laterPrivileges, strings.TrimSuffix(m, " ON *.*")) })
+	find := x.at.doubtful
+	if grave {
+		find = x.at.unmet
 	}
-	x.add(Finding{name, x.Server.Name, level, "lacks " + strings.Join(missing, ", "), why, strings.Join(mend, "; ")})
-	return level == Warn
+	x.add(find(name, "lacks "+strings.Join(missing, ", ")).mendBy(strings.Join(mend, "; ")))
+	return !grave
 }
 
 // laterPrivileges are those that accounts of earlier releases of failoverd lack. Little is amiss without them.
 var laterPrivileges = []string{"REPLICATION CLIENT", "TRANSACTION_GTID_TAG", "SUPER", xaPrivilege}
 
-// replicationAccount tries the account from here. The account may be limited to
-// the replicas' hosts, so a failure is a warning.
-func (x *Examination) replicationAccount(ctx context.Context, c Credentials) {
-	const why = "every server must be able to become the others' source"
-	a := c.Replication.Account
+// replicationAccount tries the account from here. A failure is only a warning when the account may be limited to the replicas'
+// hosts, and at a server that may get it with a clone.
+func (x *Examination) replicationAccount(ctx context.Context, control *guest, a Account) {
+	const name = replicationAccount
 	if a.User == "" {
-		x.add(Finding{"replication-account", x.Server.Name, Fail, "none is configured", why, "name it in the configuration"})
+		x.add(x.at.unmet(name, "none is configured").mendBy("name it in the configuration"))
 		return
 	}
-	g := x.login(ctx, c, a)
+	g := visitAsReplica(ctx, control.cfg, a)
 	defer g.leave()
+	g.session.expect(grantsSQL, ownAccountSQL)
 	lines, err := g.grants(ctx)
 	if err != nil {
-		x.add(Finding{"replication-account", x.Server.Name, Warn, "from this host: " + err.Error(), why, cmp.Or(mendLogin(err, a),
-			"ALTER USER "+grantee(a)+" IDENTIFIED BY '<the configured password>', or ignore this if the account is limited to the replicas' hosts")})
+		mend := "ALTER USER " + grantee(a) + " IDENTIFIED BY '<the configured password>' ACCOUNT UNLOCK, or "
+		f := x.at.doubtful(name, "from this host: "+err.Error()).mendBy(mend + "ignore this if the account is limited to the replicas' hosts")
+		if too, _ := deniesReplicasToo(ctx, control, a); too && Denied(err) && !isOutside(x.Server) {
+			f = x.at.unmet(name, err.Error()).mendBy(mend + "CREATE USER it first")
+		}
+		x.add(f.mendBy(mendLogin(err, a)))
 		return
 	}
-	x.lasts(ctx, g, "replication-account")
-	for _, m := range missingGrants(lines, replicationPrivileges, nil) {
-		x.add(Finding{"replication-account", x.Server.Name, Fail, "lacks " + m, why, "GRANT " + m + " TO " + grantee(a)})
+	x.lasts(ctx, g, name)
+	if missing := missingGrants(lines, replicationPrivileges, nil); len(missing) > 0 {
+		x.add(x.at.unmet(name, "lacks "+missing[0]).mendBy("GRANT " + missing[0] + " TO " + grantee(a)))
 		return
 	}
-	x.add(Finding{"replication-account", x.Server.Name, OK, "logs in and may replicate", why, ""})
+	x.add(x.at.met(name, "logs in and may replicate"))
 }
 
 // gather reads what the table of requirements needs.
@@ -213,8 +214,11 @@ func gather(ctx context.Context, at position, c Credentials, by *guest) (examine
 		if e.named.unasked = by.cfg.Account != c.Control; !e.named.unasked {
 			e.named = namedHostsOf(ctx, conn)
 		}
-		by.session.expect(databasesSQL, logStatusSQL, foreignTablesSQL)
+		by.session.expect(databasesSQL, logStatusSQL, foreignTablesSQL, recoverXASQL)
 		e.survey(ctx, conn)
+		if link := e.facts.Link; link != nil {
+			e.tlsDrift = c.Replication.drift(link.TLS, 0)
+		}
 		if isOutside(at.server) {
 			e.tables, err = tablesOf(ctx, conn)
 		}
@@ -238,8 +242,10 @@ func gather(ctx context.Context, at position, c Credentials, by *guest) (examine
 func (e *examined) survey(ctx context.Context, conn *sql.Conn) {
 	var found surveyed
 	if found.readContents(ctx, conn) == nil {
-		_ = found.readTables(ctx, conn)
+		e.tablesKnown = found.readTables(ctx, conn) == nil && !e.named.unasked
 	}
+	prepared, err := preparedXA(ctx, conn)
+	e.prepared, e.preparedKnown = prepared, err == nil
 	found.addTo(&e.facts)
 	e.unloggedKnown, e.facts.BootsOpen, e.facts.BootsArmed = found.unloggedKnown, e.boot.open(), e.boot.armed()
 }
@@ -257,17 +263,38 @@ func examineAll(ctx context.Context, chain topology.Chain, c Credentials) []Exam
 		all.Go(func() { out[i] = examine(ctx, placeIn(chain, s), c) })
 	}
 	all.Wait()
+	facts := factsOf(out)
+	fitness := chain.Fitness(facts)
+	for i := range out {
+		x := &out[i]
+		if x.Facts == nil {
+			continue
+		}
+		x.Findings = append(x.Findings, judge(fitness, &x.gathered)...)
+		if _, isNew := newcomer(chain, facts, x.Server, x.gathered.tables); isNew { // that finding says more
+			x.Findings = slices.DeleteFunc(x.Findings, func(f Finding) bool {
+				return f.Requirement == ForeignData || f.Requirement == topology.ReqHasData
+			})
+		}
+	}
 	return out
+}
+
+// factsOf are those of the servers that answered, by name.
+func factsOf(examinations []Examination) map[string]topology.Facts {
+	facts := map[string]topology.Facts{}
+	for _, x := range examinations {
+		if x.Facts != nil {
+			facts[x.Server.Name] = *x.Facts
+		}
+	}
+	return facts
 }
 
 func chainFindingsOf(chain topology.Chain, examinations []Examination) []Finding {
 	var all [][]Finding
-	facts, tables := map[string]topology.Facts{}, map[string][]string{}
 	for _, x := range examinations {
 		all = append(all, x.Findings)
-		if x.Facts != nil {
-			facts[x.Server.Name], tables[x.Server.Name] = *x.Facts, x.gathered.tables
-		}
 	}
-	return slices.Concat(append(all, chainFindings(chain, facts, tables))...)
+	return slices.Concat(append(all, chainFindings(chain, examinations))...)
 }

@@ -3,8 +3,10 @@ package mysql
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -120,7 +122,7 @@ func TestExamineFindsWhatIsBroken(t *testing.T) {
 		assert.Nil(t, x.Facts)
 		assert.NotContains(t, fmt.Sprintf("%+v", x), "no-such-secret")
 		wrong.Probe.Password = credentials.Probe.Password
-		assert.Equal(t, []string{"a control-account fail"}, bad(Examine(ctx, a, wrong).Findings))
+		assert.Equal(t, []string{"a control-account fail", "a engines warn"}, bad(Examine(ctx, a, wrong).Findings))
 		exec("a", "REVOKE RELOAD ON *.* FROM fd_control@'%'", "REVOKE SELECT ON performance_schema.* FROM fd_probe@'%'")
 		x = Examine(ctx, a, credentials)
 		assert.Subset(t, bad(x.Findings), []string{"a probe-account fail", "a control-account fail"})
@@ -133,6 +135,38 @@ func TestExamineFindsWhatIsBroken(t *testing.T) {
 		assert.Equal(t, []string{"a reachable fail"}, bad(x.Findings))
 		require.NoError(t, c.Server("a").Start(ctx))
 	})
+}
+
+func TestDoctorNamesOutsidersDoubtWeakLinksAndPreparedXA(t *testing.T) {
+	w, ctx := world(t), t.Context()
+	a, b, c := w.A.(*realNode), w.B.(*realNode), w.C.(*realNode)
+	seated := func(n *realNode, seat topology.Seat) topology.Server {
+		s := n.Place()
+		s.Seat, s.Standing, s.Zone = seat, topology.In, "one"
+		return s
+	}
+	chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(), Ackers: []string{"b"},
+		Servers: []topology.Server{seated(a, topology.Master), seated(b, topology.Candidate), seated(c, topology.Slave)}}
+	chain.Servers[1].Suspect = &topology.Suspicion{Requirement: "filters", Why: "it replicated with a filter"}
+	asRoot(t, a.mysqld, "XA START 'x'", "INSERT INTO shop.facts VALUES ('xa')", "XA END 'x'", "XA PREPARE 'x'")
+	asRoot(t, b.mysqld, stopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1", startReceiverSQL)
+	asRoot(t, c.mysqld, stopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0", startReceiverSQL)
+	findings := ExamineChain(ctx, chain, credentials)
+	assert.Subset(t, bad(findings), []string{"a prepared-xa warn", "b complete-data fail", "b acker-zone warn", "c link-tls warn"})
+	assert.Contains(t, finding(t, findings, "c", "complete-data").Why, "may not be: master")
+
+	// The prepared transaction holds up no promotion, and is ended at the new master.
+	require.NoError(t, a.server.SetSuperReadOnly(ctx, true))
+	awaitFacts(t, b.server, "it is prepared here", func(f topology.Facts) bool { return receiving(f) && f.Executed.Count() == 1 })
+	chain.Servers = slices.Delete(chain.Servers, 1, 2)
+	awaitFacts(t, a.server, "b reads", func(f topology.Facts) bool { return len(f.Replicas) == 1 })
+	assert.Subset(t, bad(ExamineChain(ctx, chain, credentials)), []string{"a unknown-acker fail", "a outside-replica warn"})
+	require.NoError(t, b.server.ForgetSource(ctx))
+	require.NoError(t, b.server.SetSuperReadOnly(ctx, false))
+	require.NoError(t, a.server.SetSourceSemiSync(ctx, 0))
+	require.NoError(t, a.server.Follow(ctx, b.Place(), topology.LinkTLS{}))
+	asRoot(t, b.mysqld, "XA COMMIT 'x'")
+	require.Eventually(t, func() bool { return a.Visible("xa") && c.Visible("xa") }, time.Minute, 20*time.Millisecond)
 }
 
 func TestDiscoverWalksTheWholeChainFromAnyServer(t *testing.T) {

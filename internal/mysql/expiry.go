@@ -34,7 +34,6 @@ func expiry(ctx context.Context, g *guest) (string, error) {
 // lasts adds a finding when the password of an account will expire.
 func (x *Examination) lasts(ctx context.Context, g *guest, name string) {
 	if how, err := expiry(ctx, g); err == nil && how != "" {
-		x.add(Finding{name + "-expiry", x.Server.Name, Warn, "the password expires " + how, "sessions that exist go on, and no new one can be made",
-			"ALTER USER " + grantee(g.cfg.Account) + " PASSWORD EXPIRE NEVER"})
+		x.add(x.at.unmet(name+"-expiry", "the password expires "+how).mendBy("ALTER USER " + grantee(g.cfg.Account) + " PASSWORD EXPIRE NEVER"))
 	}
 }

@@ -60,11 +60,6 @@ func partialSettings(values map[string]string) (out []string) {
 	return out
 }
 
-// requirement is the row of that name.
-func requirement(name string) topology.Requirement {
-	return topology.Requirements[slices.IndexFunc(topology.Requirements, func(r topology.Requirement) bool { return r.Name == name })]
-}
-
 // unloggedOf are the databases that the binary log is limited to, or leaves out.
 func unloggedOf(ctx context.Context, conn *sql.Conn) ([]string, error) {
 	rows, err := conn.QueryContext(ctx, logStatusSQL)

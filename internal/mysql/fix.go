@@ -36,12 +36,9 @@ type Left struct {
 // PlanFixes examines the servers of a chain, or one alone, and says what can be put
 // right while they work, and what is left to a person. It changes nothing.
 func PlanFixes(ctx context.Context, chain topology.Chain, c Credentials) (fixes []Fix, left []Left) {
-	at := func(s topology.Server) position { return placeIn(chain, s) }
-	examinations := make([]Examination, 0, len(chain.Servers))
-	for _, s := range chain.Servers {
-		x := examine(ctx, at(s), c)
-		x.gathered.mayPersistOnly = mayPersistOnly(ctx, s, c)
-		examinations = append(examinations, x)
+	examinations := examineAll(ctx, chain, c)
+	for _, x := range examinations {
+		x.gathered.mayPersistOnly = mayPersistOnly(ctx, x.Server, c)
 		for _, f := range x.Findings {
 			if f.Level == OK {
 				continue
@@ -51,11 +48,11 @@ func PlanFixes(ctx context.Context, chain topology.Chain, c Credentials) (fixes 
 				left = append(left, Left{f, reason})
 				continue
 			}
-			fixes = append(fixes, Fix{f.Requirement, s, f.Level, f.Found, change.all(), change.note, at(s)})
+			fixes = append(fixes, Fix{f.Requirement, x.Server, f.Level, f.Found, change.all(), change.note, x.at})
 		}
 	}
 	if len(chain.Servers) > 1 {
-		for _, f := range chainFindingsOf(chain, withoutFindings(examinations)) {
+		for _, f := range chainFindings(chain, examinations) {
 			if f.Level != OK {
 				_, reason := repairOf(f.Requirement, examined{})
 				left = append(left, Left{f, reason})
@@ -74,25 +71,17 @@ func rank(f Fix) int {
 	return 1
 }
 
-func withoutFindings(examinations []Examination) []Examination {
-	out := slices.Clone(examinations)
-	for i := range out {
-		out[i].Findings = nil
-	}
-	return out
-}
-
 // Apply looks again whether the fix is wanted and harmless, runs it with the control
 // account, and returns what is there afterwards. An error says what is not as it
 // should be; the server may have been changed nevertheless.
 func (f Fix) Apply(ctx context.Context, c Credentials) (after string, err error) {
 	op := "fix " + f.Requirement
-	r, e, err := f.look(ctx, c)
+	now, e, err := f.look(ctx, c)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", op, err)
 	}
-	if found, met := r.check(e); met {
-		return found, nil
+	if now.Level == OK {
+		return now.Found, nil
 	}
 	change, reason := repairOf(f.Requirement, e)
 	if reason != "" {
@@ -101,29 +90,29 @@ func (f Fix) Apply(ctx context.Context, c Credentials) (after string, err error)
 	if err := change.run(ctx, Config{Addr: f.Server.Addr(), Account: c.Control, TLS: c.TLS, Timeout: fixTimeout}); err != nil {
 		return "", fmt.Errorf("%s: %w", op, err)
 	}
-	if _, e, err = f.look(ctx, c); err != nil {
+	if now, _, err = f.look(ctx, c); err != nil {
 		return "", fmt.Errorf("%s: %w", op, err)
 	}
-	found, met := r.check(e)
-	if !met && !change.later {
-		return found, fmt.Errorf("%s: it is still %s", op, found)
+	if now.Level != OK && !change.later {
+		return now.Found, fmt.Errorf("%s: it is still %s", op, now.Found)
 	}
-	return found, nil
+	return now.Found, nil
 }
 
 // fixTimeout bounds one fix. Threads may take a while to stop.
 const fixTimeout = 10 * time.Second
 
-func (f Fix) look(ctx context.Context, c Credentials) (Requirement, examined, error) {
-	i := slices.IndexFunc(requirements, func(r Requirement) bool { return r.Name == f.Requirement })
-	if i < 0 {
-		return Requirement{}, examined{}, errors.New("there is no such requirement")
-	}
+func (f Fix) look(ctx context.Context, c Credentials) (Finding, examined, error) {
 	control := visit(ctx, Config{Addr: f.Server.Addr(), Account: c.Control, TLS: c.TLS}, stays)
 	defer control.leave()
 	e, err := gather(ctx, f.at, c, control)
 	e.mayPersistOnly = mayPersistOnly(ctx, f.Server, c)
-	return requirements[i], e, err
+	for _, now := range judgeAlone(e) {
+		if now.Requirement == f.Requirement {
+			return now, e, err
+		}
+	}
+	return Finding{}, e, errors.New("there is no such requirement")
 }
 
 // mayPersistOnly says whether the control account may set what counts from the next start.

@@ -89,7 +89,7 @@ func TestFixMendsWhatCanBeMendedWhileTheServersWork(t *testing.T) {
 func TestFixLeavesAckersAndOpenServersAlone(t *testing.T) {
 	settled := topology.Facts{SuperReadOnly: true, Link: &topology.Link{IO: topology.On, SQL: topology.On, Heartbeat: topology.Duration(30 * time.Second)}}
 	with := func(change func(*examined)) examined {
-		e := examined{facts: settled, boot: map[string]bootValue{}, place: alone(topology.Server{Name: "x"})}
+		e := examined{facts: settled, boot: map[string]bootValue{}, place: placeIn(Alone(topology.Server{Name: "x"}), topology.Server{Name: "x"})}
 		link := *settled.Link
 		e.facts.Link = &link
 		change(&e)
@@ -132,11 +132,11 @@ func TestFixLeavesAckersAndOpenServersAlone(t *testing.T) {
 }
 
 func TestEveryRequirementIsFixedOrLeftForAReason(t *testing.T) {
-	for _, r := range requirements {
+	for _, r := range topology.Requirements {
 		assert.True(t, (repairs[r.Name] != nil) != (leftToPeople[r.Name] != ""), r.Name)
 	}
 	for name := range repairs {
-		assert.True(t, slices.ContainsFunc(requirements, func(r Requirement) bool { return r.Name == name }), name)
+		assert.True(t, slices.ContainsFunc(topology.Requirements, func(r topology.Requirement) bool { return r.Name == name }), name)
 	}
 }
 

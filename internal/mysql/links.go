@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/failoverd/failoverd/internal/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -9,30 +10,66 @@ import (
 
 // chainFindings judges what the servers of a chain are to each other. Servers
 // without facts are left out.
-func chainFindings(chain topology.Chain, facts map[string]topology.Facts, tables map[string][]string) []Finding {
+func chainFindings(chain topology.Chain, examinations []Examination) []Finding {
 	var out []Finding
-	ids, uuids := map[string]string{}, map[string]string{}
-	for _, s := range chain.Servers {
-		f, known := facts[s.Name]
-		if !known {
+	facts := factsOf(examinations)
+	for _, x := range examinations {
+		if x.Facts == nil {
 			continue
 		}
-		out = append(out, distinct("distinct-server-id", s.Name, fmt.Sprint(f.ServerID), ids,
-			"a replica ignores what carries its own server id", "SET PERSIST server_id = <another number>")...)
-		out = append(out, distinct("distinct-server-uuid", s.Name, f.UUID, uuids,
-			"GTIDs name the server by its UUID", "stop mysqld, delete auto.cnf from its data directory, start it")...)
-		out = append(out, closed(s, f))
-		if first, ok := newcomer(chain, facts, s, tables[s.Name]); ok {
+		f := *x.Facts
+		out = append(out, closed(x.at, f))
+		if first, ok := newcomer(chain, facts, x.Server, x.gathered.tables); ok {
 			out = append(out, first)
 			continue // the rest comes with the copy
 		}
-		out = append(out, follows(chain, facts, s, f))
-		out = append(out, schedules(chain, facts, s, f)...)
-		if errant, ok := errantFinding(chain, facts, s, f); ok {
-			out = append(out, errant)
+		out = append(out, follows(x.at, facts, f))
+		if f.Link != nil {
+			out = append(out, encrypts(x.at, facts, f.Link.TLS, x.gathered.tlsDrift))
+		}
+		if master, known := facts[chain.Master()]; known && !x.at.isMaster {
+			out = append(out, schedules(x.at, master, f), errantFinding(x.at, master, f))
 		}
 	}
-	return append(out, versions(chain, facts)...)
+	return slices.Concat(out, versions(chain, facts), shape(chain, facts))
+}
+
+// shape has the warnings of status, and the semi-sync clients that are not in the inventory.
+func shape(chain topology.Chain, facts map[string]topology.Facts) (out []Finding) {
+	fitness := chain.Fitness(facts)
+	for _, o := range fitness.Outsiders() {
+		if o.SemiSync && chain.Policy.Durability == topology.SemiSync {
+			f := about(o.Source).unmet("unknown-acker", o.String()+" has semi-sync on and is not in the inventory")
+			out = append(out, f.mendBy("add it to the inventory, or "+o.Remedy()))
+		}
+	}
+	for _, w := range fitness.Warnings() {
+		f := about(w.Server).unmet(w.Check, w.Text)
+		f.Why = "" // the text has it
+		out = append(out, f)
+	}
+	return out
+}
+
+// tlsGrades describe a link, from the weakest on.
+var tlsGrades = []string{"no TLS", "TLS without verification", "TLS with a verified authority", "TLS with a verified host name"}
+
+func tlsGrade(t topology.LinkTLS) int {
+	return slices.Index([]bool{!t.On, t.CA == "" && !t.Verify, !t.Verify, true}, true)
+}
+
+// encrypts compares a link's TLS with the configuration and with the other links.
+func encrypts(at position, facts map[string]topology.Facts, tls topology.LinkTLS, drift string) Finding {
+	grade := tlsGrade(tls)
+	if drift != "" {
+		return at.unmet("link-tls", tlsGrades[grade]+", less than is configured")
+	}
+	for _, other := range at.chain.Servers {
+		if link := facts[other.Name].Link; link != nil && tlsGrade(link.TLS) > grade {
+			return at.unmet("link-tls", fmt.Sprintf("%s, while %s has %s", tlsGrades[grade], other.Name, tlsGrades[tlsGrade(link.TLS)]))
+		}
+	}
+	return at.met("link-tls", tlsGrades[grade])
 }
 
 // versions checks that all servers can replicate from each other.
@@ -45,89 +82,59 @@ func versions(chain topology.Chain, facts map[string]topology.Facts) []Finding {
 	if mix == "" {
 		return nil
 	}
-	return []Finding{{"one-version", "", Warn, mix, "a server that is promoted may leave behind those that run an older MySQL, and CLONE copies only within one series",
-		"end the upgrade: the same MySQL at every server"}}
-}
-
-func distinct(requirement, server, value string, seen map[string]string, why, mend string) []Finding {
-	first, taken := seen[value]
-	if !taken {
-		seen[value] = server
-		return nil
-	}
-	return []Finding{{requirement, server, Fail, value + ", as " + first, why, mend}}
+	return []Finding{wholeChain.unmet("one-version", mix)}
 }
 
 // follows checks that the server replicates from where its seat says.
-func follows(chain topology.Chain, facts map[string]topology.Facts, s topology.Server, f topology.Facts) Finding {
-	out := Finding{Requirement: "source", Server: s.Name, Level: OK, Why: "the seats say who replicates from whom"}
-	want, hasSource := chain.Server(chain.SourceOf(s.Name))
+func follows(at position, facts map[string]topology.Facts, f topology.Facts) Finding {
+	want, hasSource := at.chain.Server(at.chain.SourceOf(at.server.Name))
 	switch {
 	case !hasSource && f.Link == nil:
-		out.Found = "no source, as the master should be"
+		return at.met("source", "no source, as the master should be")
 	case !hasSource:
-		out.Level, out.Found = Fail, "the master replicates from "+f.Link.SourceAddr
-		out.Mend = "STOP REPLICA; RESET REPLICA ALL, if this is the master; else correct the seats"
-	case f.Link == nil && s.Standing == topology.Out:
-		out.Found = "none yet: it gets one when it is taken in"
+		return at.unmet("source", "the master replicates from "+f.Link.SourceAddr).
+			mendBy("STOP REPLICA; RESET REPLICA ALL, if this is the master; else correct the seats")
+	case f.Link == nil && at.server.Standing == topology.Out:
+		return at.met("source", "none yet: it gets one when it is taken in")
 	case f.Link == nil:
-		out.Level, out.Found = Fail, "no source, should be "+want.Name
-		out.Mend = "failoverd repairs this: CHANGE REPLICATION SOURCE TO SOURCE_HOST = " + sqltext.String(want.Host) + " …"
+		return at.unmet("source", "no source, should be "+want.Name).
+			mendBy("failoverd repairs this: CHANGE REPLICATION SOURCE TO SOURCE_HOST = " + sqltext.String(want.Host) + " …")
 	case f.Link.SourceAddr == want.Addr(), f.Link.SourceUUID != "" && f.Link.SourceUUID == facts[want.Name].UUID:
-		out.Found = want.Name
-	default:
-		out.Level, out.Found = Warn, f.Link.SourceAddr+", should be "+want.Name
-		out.Mend = "failoverd repairs this in auto mode; else correct the seats"
+		return at.met("source", want.Name)
 	}
-	return out
+	return at.doubtful("source", f.Link.SourceAddr+", should be "+want.Name)
 }
 
 // closed checks that only the master takes writes.
-func closed(s topology.Server, f topology.Facts) Finding {
-	out := Finding{Requirement: "closed", Server: s.Name, Level: OK, Found: "closed",
-		Why: "a write anywhere but on the master is lost for the chain"}
+func closed(at position, f topology.Facts) Finding {
 	switch {
-	case s.Seat == topology.Master:
-		out.Found = fmt.Sprintf("master, open: %t", f.Open())
+	case at.isMaster:
+		return at.met("closed", fmt.Sprintf("master, open: %t", f.Open()))
 	case f.Open():
-		out.Level, out.Found, out.Mend = Fail, "open for writes", "SET GLOBAL super_read_only = ON"
+		return at.unmet("closed", "open for writes")
 	}
-	return out
+	return at.met("closed", "closed")
 }
 
 // schedules checks that the events that run on the master would run here too.
-func schedules(chain topology.Chain, facts map[string]topology.Facts, s topology.Server, f topology.Facts) []Finding {
-	master, known := facts[chain.Master()]
-	if !known || s.Name == chain.Master() {
-		return nil
+func schedules(at position, master, f topology.Facts) Finding {
+	here, mend := f.Settings["event_scheduler"], "SET PERSIST event_scheduler = ON"
+	switch {
+	case here == "ON" || master.Settings["event_scheduler"] != "ON":
+		return at.met("event-scheduler", here)
+	case here == "DISABLED":
+		mend = "my.cnf: event_scheduler = ON, then restart"
 	}
-	here, there := f.Settings["event_scheduler"], master.Settings["event_scheduler"]
-	out := Finding{Requirement: "event-scheduler", Server: s.Name, Level: OK, Found: here,
-		Why: "scheduled events that run on the master must run here after a promotion"}
-	if there == "ON" && here != "ON" {
-		out.Level, out.Found = Warn, here+", ON at the master"
-		out.Mend = "SET PERSIST event_scheduler = ON"
-		if here == "DISABLED" {
-			out.Mend = "my.cnf: event_scheduler = ON, then restart"
-		}
-	}
-	return []Finding{out}
+	return at.unmet("event-scheduler", here+", ON at the master").mendBy(mend)
 }
 
 // errantFinding names what a server executed and the master did not. What the
 // master itself committed is left out: a replica that is read after the master
 // may have later commits, and one that waits for its acknowledgement is not in
 // the master's executed set yet.
-func errantFinding(chain topology.Chain, facts map[string]topology.Facts, s topology.Server, f topology.Facts) (Finding, bool) {
-	master, known := facts[chain.Master()]
-	if !known || s.Name == chain.Master() {
-		return Finding{}, false
+func errantFinding(at position, master, f topology.Facts) Finding {
+	if errant := f.Executed.Minus(master.Executed).Minus(master.Imported).WithoutServer(master.UUID); !errant.Empty() {
+		return at.unmet(Errant, errant.String())
 	}
-	out := Finding{Requirement: Errant, Server: s.Name, Level: OK, Found: "none",
-		Why: "a server with transactions of its own must not be promoted, nor feed others"}
-	if errant := f.Executed.Minus(master.Executed).WithoutServer(master.UUID); !errant.Empty() {
-		out.Level, out.Found = Fail, errant.String()
-		out.Mend = "save them (mysqlbinlog --include-gtids), then rebuild the server with CLONE INSTANCE"
-	}
-	return out, true
+	return at.met(Errant, "none")
 }

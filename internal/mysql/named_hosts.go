@@ -40,21 +40,22 @@ func namedHostsOf(ctx context.Context, conn *sql.Conn) (n namedHosts) {
 // namedAtMost is how many accounts a finding names.
 const namedAtMost = 10
 
-func (n namedHosts) check() (string, bool) {
+func (n namedHosts) finding(at position) Finding {
+	const name = "named-hosts"
 	switch {
 	case n.unasked:
-		return "only the control account may see the accounts", true
+		return Finding{} // the finding about the control account says why
 	case !n.known:
-		return unknownAccounts, false
+		return at.doubtful(name, unknownAccounts).mendBy("GRANT " + accountsPrivilege + " TO the control account")
 	case len(n.accounts) == 0:
-		return "no account was made for a host name", true
+		return at.met(name, "no account was made for a host name")
 	}
 	text := strings.Join(n.accounts[:min(len(n.accounts), namedAtMost)], ", ")
 	if len(n.accounts) > namedAtMost {
 		text += ", …"
 	}
 	if n.off {
-		return fmt.Sprintf("locked out, for they were made for host names (%d): %s", len(n.accounts), text), false
+		return at.unmet(name, fmt.Sprintf("locked out, for they were made for host names (%d): %s", len(n.accounts), text))
 	}
-	return fmt.Sprintf("made for host names, and locked out with skip_name_resolve = ON (%d): %s", len(n.accounts), text), false
+	return at.unmet(name, fmt.Sprintf("made for host names, and locked out with skip_name_resolve = ON (%d): %s", len(n.accounts), text))
 }

@@ -14,7 +14,7 @@ const (
 	// FirstCopy is about a server that holds nothing of the chain: a copy of another server takes the place of its data.
 	FirstCopy = "first-copy"
 	// ForeignData is about one that holds tables and nothing of the chain: it may be somebody else's.
-	ForeignData = "foreign-data"
+	ForeignData = topology.ReqForeignData
 	// Errant is about transactions that the master never had.
 	Errant = "errant"
 )
@@ -54,17 +54,19 @@ func newcomer(chain topology.Chain, facts map[string]topology.Facts, s topology.
 	if !known || !isOutside(s) || s.CloneMark != "" || !f.Held().Common(master.Executed).Empty() {
 		return Finding{}, false
 	}
+	at := placeIn(chain, s)
 	if len(tables) > 0 {
-		return Finding{ForeignData, s.Name, Fail, strings.Join(tables, ", ") + ", and nothing of this chain",
-			"the server may belong to somebody else, and a copy would take the place of its data",
-			"check the address; if nobody needs the data, start the server on an empty data directory"}, true
+		return at.unmet(ForeignData, strings.Join(tables, ", ")+", and nothing of this chain"), true
 	}
 	donor, against := donorFor(chain, facts, s, master)
 	if against != "" {
-		return Finding{FirstCopy, s.Name, Fail, "holds nothing of this chain, and no server can be copied", against,
-			"restore a copy from the object store: \"failoverd add-server --snapshot newest\""}, true
+		first := at.unmet(FirstCopy, "holds nothing of this chain, and no server can be copied")
+		first.Why = against
+		return first, true
 	}
-	return Finding{FirstCopy, s.Name, Warn, "holds nothing of this chain", "a copy of " + donor + " takes the place of its data", ""}, true
+	first := at.doubtful(FirstCopy, "holds nothing of this chain")
+	first.Why, first.Mend = "a copy of "+donor+" takes the place of its data", ""
+	return first, true
 }
 
 // donorFor asks the gate that the rebuild will have to pass, too.

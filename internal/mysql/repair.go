@@ -65,6 +65,7 @@ var leftToPeople = map[string]string{
 	"replica-exec-mode":          "the applier would stop at the next difference of the data: compare that first",
 	"replica-skip-errors":        "it needs my.cnf and a restart",
 	"filters":                    "only you know whether something else relies on them",
+	"binlog-filters":             "it needs my.cnf and a restart",
 	"engines":                    "only you know why they are as they are",
 	"source-delay":               "a delay has a purpose that only you know",
 	"one-channel":                "a second channel has a purpose that only you know",

@@ -2,38 +2,112 @@ package mysql
 
 import (
 	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestRequirementsSayWhyAndHowToMend(t *testing.T) {
-	names := map[string]bool{}
-	for _, r := range Requirements() {
-		assert.False(t, names[r.Name], r.Name)
-		names[r.Name] = true
-		assert.NotEmpty(t, r.Why, r.Name)
-		assert.NotEmpty(t, r.Mend, r.Name)
-		assert.Contains(t, []Level{Warn, Fail}, r.Level, r.Name)
-	}
+// judged are the findings of a server db1 that is examined by itself.
+func judged(e examined) []Finding {
+	chain := Alone(topology.Server{Name: "db1"})
+	chain.Policy.WriteProbe = 1
+	e.place, e.facts.BootsOpen = placeIn(chain, chain.Servers[0]), e.boot.open()
+	return judgeAlone(e)
 }
 
-func TestABareServerMeetsNothing(t *testing.T) {
-	e := examined{facts: topology.Facts{
-		Settings:      map[string]string{"rpl_semi_sync_master_enabled": "ON", "replica_net_timeout": "60"},
-		Link:          &topology.Link{IO: topology.Connecting, IOError: "error 2003: no", SQL: topology.Off, Heartbeat: topology.Duration(30e9), Delay: topology.Duration(3600e9)},
-		ForeignTables: []string{"shop.log (MyISAM)"},
-		Source:        topology.SourceSemiSync{Enabled: true},
-		Channels:      []string{"elsewhere"},
-	}, place: position{chain: topology.Chain{Policy: topology.Policy{WriteProbe: 1}}}, heartbeat: errors.New("no table")}
-	findings := judge("db1", e)
-	for _, f := range findings {
-		assert.NotEqual(t, OK, f.Level, f.Requirement)
-		assert.NotEmpty(t, f.Mend, f.Requirement)
+func TestEveryFindingHasARowAndEveryRowIsChecked(t *testing.T) {
+	files, err := filepath.Glob("*.go")
+	require.NoError(t, err)
+	used := map[string]bool{FirstCopy: true, Errant: true}
+	for _, account := range []string{"probe-account", controlAccount, replicationAccount} {
+		used[account], used[account+"-expiry"] = true, true
 	}
+	for _, f := range judged(examined{preparedKnown: true}) {
+		used[f.Requirement] = true
+	}
+	named := regexp.MustCompile(`(?:\.(?:met|unmet|doubtful)\(|Warning\{(?:Check: )?)"([a-z-]+)"`)
+	for _, file := range append(files, "../topology/warnings.go") {
+		if strings.HasSuffix(file, "_test.go") || file == "finding.go" {
+			continue
+		}
+		source, err := os.ReadFile(file)
+		require.NoError(t, err)
+		assert.Empty(t, regexp.MustCompile(`[^\]]Finding\{[^}]|Finding\{\{`).FindString(string(source)), "%s makes one without the table", file)
+		for _, match := range named.FindAllStringSubmatch(string(source), -1) {
+			used[match[1]] = true
+		}
+	}
+	var rows []string
+	for _, r := range topology.Requirements {
+		rows = append(rows, r.Name)
+		assert.NotEmpty(t, r.Why, r.Name)
+		assert.NotEmpty(t, r.Mend, r.Name)
+	}
+	assert.ElementsMatch(t, rows, slices.Collect(maps.Keys(used)))
+	assert.Subset(t, rows, slices.AppendSeq(slices.Collect(maps.Keys(repairs)), maps.Keys(leftToPeople)))
+}
+
+var update = flag.Bool("update", false, "write the table of docs/requirements.md")
+
+func TestTheManualHasTheTableOfRequirements(t *testing.T) {
+	const path, begin, end = "../../docs/requirements.md", "<!-- requirements -->\n", "<!-- /requirements -->"
+	roles := "| check | may not be | unprotected as | why |\n|---|---|---|---|\n"
+	others := "\nNo role depends on the other checks. Some name a state that a [rule](operations.md#verdicts) acts on.\n\n" +
+		"| check | level | why |\n|---|---|---|\n"
+	for _, r := range topology.Requirements {
+		name, level := "`"+r.Name+"`", "warning"
+		if r.Essential {
+			name += " (essential)"
+		}
+		if r.SemiSync {
+			name += " (semi-sync)"
+		}
+		if r.Error {
+			level = "error"
+		}
+		if r.Bars|r.Weakens == 0 {
+			others += fmt.Sprintf("| %s | %s | %s |\n", name, level, r.Why)
+			continue
+		}
+		bars := r.Bars.String()
+		if r.Strict {
+			bars += " (strict)"
+		}
+		roles += fmt.Sprintf("| %s | %s | %s | %s |\n", name, bars, r.Weakens, r.Why)
+	}
+	page, err := os.ReadFile(path)
+	require.NoError(t, err)
+	before, rest, _ := strings.Cut(string(page), begin)
+	table, after, found := strings.Cut(rest, end)
+	require.True(t, found)
+	if *update {
+		require.NoError(t, os.WriteFile(path, []byte(before+begin+roles+others+end+after), 0o644))
+		return
+	}
+	assert.Equal(t, roles+others, table, "go test ./internal/mysql -run TestTheManual -update")
+}
+
+func TestWhatDoctorCouldNotReadIsNotShownAsWell(t *testing.T) {
+	findings := judged(examined{heartbeat: errors.New("no table"), facts: topology.Facts{
+		Settings: map[string]string{"gtid_mode": "ON", "rpl_semi_sync_master_enabled": "ON"},
+		Link:     &topology.Link{IO: topology.Connecting, IOError: "error 2003: no"},
+	}})
+	assert.Subset(t, bad(findings), []string{"db1 binlog-filters warn", "db1 engines warn", "db1 boots-closed warn", "db1 named-hosts warn",
+		"db1 stops-closed warn", "db1 rewinds warn", "db1 heartbeat-table fail"})
+	assert.Equal(t, OK, finding(t, findings, "db1", "one-channel").Level, "by itself it may have any source")
 	assert.Contains(t, finding(t, findings, "db1", "semi-sync-source").Found, "UNINSTALL PLUGIN rpl_semi_sync_master")
+	assert.Contains(t, finding(t, findings, "db1", "semi-sync-source").Why, "may not be: master")
 	assert.Equal(t, "CONNECTING error 2003: no", finding(t, findings, "db1", "receiver").Found)
 }
 
@@ -43,7 +117,7 @@ func TestAnAckersRelayLogIsGraver(t *testing.T) {
 		{Name: "s1", Seat: topology.Slave, Standing: topology.In}, {Name: "s2", Seat: topology.Slave, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.In}}}
 	levels := func(chain topology.Chain) (out []Level) {
 		for _, s := range chain.Servers {
-			findings := judge(s.Name, examined{place: placeIn(chain, s), facts: topology.Facts{Settings: map[string]string{"sync_relay_log": "0"}}})
+			findings := judgeAlone(examined{place: placeIn(chain, s), facts: topology.Facts{Settings: map[string]string{"sync_relay_log": "0"}}})
 			out = append(out, finding(t, findings, s.Name, "sync-relay-log").Level)
 		}
 		return out
@@ -63,7 +137,7 @@ func TestWhatIsPersistedForTheNextStartIsTold(t *testing.T) {
 	}{{"OFF", "", true}, {"OFF", "OFF", true}, {"ON", "", false}, {"ON", "OFF", false}, {"OFF", "ON", false}} {
 		e := examined{facts: topology.Facts{Settings: map[string]string{"relay_log_recovery": c.now}},
 			boot: map[string]bootValue{"relay_log_recovery": {persisted: c.persisted}}}
-		f := finding(t, judge("db1", e), "db1", "relay-log-recovery")
+		f := finding(t, judged(e), "db1", "relay-log-recovery")
 		assert.Equal(t, c.met, f.Level == OK, "%+v %s", c, f.Found)
 		if c.now == "ON" && c.persisted == "OFF" {
 			assert.Contains(t, f.Mend, "restart")
@@ -84,7 +158,7 @@ func TestBootValueIsThePersistedOneAndUnknownWhenSetAtRunTime(t *testing.T) {
 		{bootValue{"DYNAMIC", "OFF", "ON"}, OK},
 		{bootValue{"PERSISTED", "OFF", "OFF"}, Fail},
 	} {
-		findings := judge("db1", examined{boot: map[string]bootValue{"super_read_only": c.boot}})
+		findings := judged(examined{boot: map[string]bootValue{"super_read_only": c.boot}})
 		assert.Equal(t, c.want, finding(t, findings, "db1", "boots-closed").Level, "%+v", c.boot)
 	}
 }

@@ -19,11 +19,10 @@ func seatsOf(stops []stop) (topology.Chain, []Finding) {
 	g := graphOf(stops)
 	switch {
 	case len(g.roots) == 0:
-		return chain, []Finding{{"one-master", "", Fail, "circular replication: every server has a source",
-			"failoverd needs one server that all others replicate from", "RESET REPLICA ALL on the server that is to be the master"}}
+		return chain, []Finding{wholeChain.unmet("one-master", "circular replication: every server has a source")}
 	case len(g.roots) > 1:
-		return chain, []Finding{{"one-master", "", Fail, "several servers have no source: " + strings.Join(addrs(g.roots), ", "),
-			"failoverd needs one server that all others replicate from", "correct the source of the others"}}
+		return chain, []Finding{wholeChain.unmet("one-master", "several servers have no source: "+strings.Join(addrs(g.roots), ", ")).
+			mendBy("correct the source of the others")}
 	}
 	master := g.roots[0]
 	candidate, findings := g.candidate(master)
@@ -31,7 +30,7 @@ func seatsOf(stops []stop) (topology.Chain, []Finding) {
 	if candidate != nil {
 		seats[candidate.facts.UUID] = topology.Candidate
 	} else {
-		findings = append(findings, Finding{"candidate", "", Fail, "the master has no replica", "without a candidate there is nothing to fail over to", "add a replica"})
+		findings = append(findings, wholeChain.unmet("candidate", "the master has no replica"))
 	}
 	dump := ""
 	for _, s := range stops {
@@ -135,7 +134,7 @@ func (g graph) seat(s stop, master stop, candidate *stop, dump *string) (topolog
 }
 
 func ambiguous(seat, found string) Finding {
-	return Finding{"seats", "", Warn, found, "the seat of " + seat + " could be given otherwise", "change the seats in the inventory if this is wrong"}
+	return wholeChain.unmet("seats", "seat "+seat+": "+found)
 }
 
 // seated lists the servers in the order master, candidate, slaves, dump.

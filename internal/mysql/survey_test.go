@@ -53,19 +53,19 @@ func TestFactsTellWhatAServerLeavesOut(t *testing.T) {
 	assert.Equal(t, partial, facts.Partial)
 
 	findings := Examine(ctx, topology.Server{Name: "a", Host: a.Host, Port: a.Port}, credentials).Findings
-	for name, found := range map[string]string{"filters": "binlog_ignore_db = logs, replicate_ignore_db = logs", "replica-exec-mode": "replica_exec_mode = IDEMPOTENT",
-		"replica-skip-errors": "replica_skip_errors = 1062", "binlog-error-action": "binlog_error_action = IGNORE_ERROR", "source-delay": "1h0m0s"} {
+	for name, found := range map[string]string{"filters": "replicate_ignore_db = logs", "binlog-filters": "binlog_ignore_db = logs",
+		"replica-exec-mode":   "replica_exec_mode = IDEMPOTENT",
+		"replica-skip-errors": "replica_skip_errors = 1062", "binlog-error-action": "binlog_error_action = IGNORE_ERROR", "source-delay": "SOURCE_DELAY = 1h0m0s"} {
 		f := finding(t, findings, "a", name)
 		assert.NotEqual(t, OK, f.Level, name)
 		assert.Equal(t, found, f.Found)
 	}
-	assert.Contains(t, finding(t, findings, "a", "engines").Found, "shop.old (MyISAM)")
+	assert.Contains(t, finding(t, findings, "a", "engines").Tables, "shop.old (MyISAM)")
 
 	// An account of an earlier release may read less, and is shown the rest.
 	require.NoError(t, a.Exec(ctx, "REVOKE REPLICATION CLIENT ON *.* FROM "+grantee(credentials.Probe)))
 	require.NoError(t, a.Exec(ctx, "REVOKE REPLICATION CLIENT ON *.* FROM "+grantee(credentials.Control)))
-	seen, err := newProbe(t, a.Addr(), credentials.Probe).Look(ctx)
-	require.NoError(t, err)
+	seen := resurvey(t, newProbe(t, a.Addr(), credentials.Probe))
 	assert.NotContains(t, seen.Partial, "binlog_ignore_db = logs")
 	assert.Contains(t, seen.Partial, "replicate_ignore_db = logs")
 }

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -72,17 +71,9 @@ func TestExpiringAccountsAreTold(t *testing.T) {
 	assert.Contains(t, finding(t, findings, "a", "replication-account-expiry").Found, "30 days")
 
 	standing := newProbe(t, a.Addr(), credentials.Probe)
-	_, err := standing.Look(ctx)
-	require.NoError(t, err)
+	resurvey(t, standing)
 	everywhere(t, "ALTER USER "+grantee(credentials.Probe)+" PASSWORD EXPIRE")
-	standing.query.survey.mu.Lock()
-	standing.query.survey.due = time.Time{}
-	standing.query.survey.mu.Unlock()
-	var facts *topology.Facts
-	require.Eventually(t, func() bool {
-		facts, err = standing.Look(ctx)
-		return err == nil && facts.Refuses != ""
-	}, 10*time.Second, 50*time.Millisecond)
+	facts := resurvey(t, standing)
 	assert.Contains(t, facts.Refuses, "expired")
 	assert.Contains(t, finding(t, Examine(ctx, place(a), credentials).Findings, "a", "probe-account").Mend, "PASSWORD EXPIRE NEVER")
 }
