@@ -32,7 +32,8 @@ func (c *cli) grantsCommand() *cobra.Command {
 		Long: `Prints the statements that create the three accounts, each with the least
 privileges that are enough: one probes, one controls, one replicates. Replace each
 <password of ...> first: MySQL would take it as the password. Then run the
-statements as root on the master.
+statements as root on the master. Only "failoverd verify" needs the statement that
+grants SELECT and LOCK TABLES, with which the control account can read all data.
 
 --write-probe adds the heartbeat table, which the watchers write for products with
 "writeProbe". --dump adds the account of the dump service: it reads everything,

@@ -52,10 +52,10 @@ func (s *Server) Clone(ctx context.Context, donor topology.Server) error {
 		case err != nil:
 			return err
 		case facts.Clone != nil && facts.Clone.State == topology.CloneInProgress:
-			if facts.Clone.Emptied && !facts.SuperReadOnly {
-				return sealEmptied(ctx, conn)
+			if !facts.SuperReadOnly {
+				_, err = advanceClone(ctx, conn, facts.Clone)
 			}
-			return nil
+			return err
 		case facts.Open():
 			return errors.New("the server is open for writes, so its data is not replaced: if it is not the master, run SET GLOBAL super_read_only = ON there")
 		}
@@ -199,21 +199,30 @@ func (s *Server) tendClone(ctx context.Context, ended <-chan error, applies bool
 		sealed := false
 		err := s.change(ctx, "seal", s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
 			facts, err := lookAt(ctx, conn)
-			c := facts.Clone // an earlier one until the statement runs
-			if err != nil || c == nil || c.State != topology.CloneInProgress || !c.Emptied {
-				return err
+			if err == nil {
+				sealed, err = advanceClone(ctx, conn, facts.Clone) // an earlier one until the statement runs
 			}
-			if c.Stage == cloneDropStage {
-				return rollBackXA(ctx, conn)
-			}
-			err = sealEmptied(ctx, conn)
-			sealed = err == nil
 			return err
 		})
 		if sealed && err == nil {
 			return nil
 		}
 	}
+}
+
+// advanceClone does what a clone that is under way needs at its stage. The server is sealed only after DROP DATA, which
+// super_read_only would end halfway.
+func advanceClone(ctx context.Context, conn *sql.Conn, c *topology.Clone) (sealed bool, err error) {
+	switch {
+	case c == nil || c.State != topology.CloneInProgress || !c.Emptied:
+		return false, nil
+	case c.Stage != cloneDropStage:
+		return true, sealEmptied(ctx, conn)
+	}
+	if err := rollBackXA(ctx, conn); serverNumber(err) == 0 {
+		return false, err
+	}
+	return false, nil // the account may not list them, or another call was first; CLONE reports a lock that stays
 }
 
 // sealEmptied closes a server whose old data is gone and which is being filled.

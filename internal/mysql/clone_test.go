@@ -21,6 +21,7 @@ func errantReplica(t *testing.T) (a, b *realNode) {
 	t.Helper()
 	w, ctx := world(t), t.Context()
 	a, b = w.A.(*realNode), w.B.(*realNode)
+	b.server.cfg.Timeout = 30 * time.Second // so that Clone returns after DROP DATA on a busy machine too
 	for _, statement := range []string{
 		"DROP TABLE IF EXISTS shop.ballast",
 		"CREATE TABLE shop.ballast (id INT AUTO_INCREMENT PRIMARY KEY, v LONGBLOB)",

@@ -66,7 +66,7 @@ type Config struct {
 	CloneNetworkRate int
 }
 
-func (c Config) triesLogins() bool { return c.Control.User != "" }
+func (c *Config) triesLogins() bool { return c.Control.User != "" }
 
 // connectTimeout bounds the TCP connect; the handshake has the call's deadline.
 const connectTimeout = time.Second

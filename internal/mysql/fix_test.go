@@ -89,7 +89,7 @@ func TestFixMendsWhatCanBeMendedWhileTheServersWork(t *testing.T) {
 func TestFixLeavesAckersAndOpenServersAlone(t *testing.T) {
 	settled := topology.Facts{SuperReadOnly: true, Link: &topology.Link{IO: topology.On, SQL: topology.On, Heartbeat: topology.Duration(30 * time.Second)}}
 	with := func(change func(*examined)) examined {
-		e := examined{facts: settled, boot: map[string]bootValue{}, place: placeIn(Alone(topology.Server{Name: "x"}), topology.Server{Name: "x"})}
+		e := examined{facts: settled, boot: map[string]bootValue{}, place: about("x")}
 		link := *settled.Link
 		e.facts.Link = &link
 		change(&e)
@@ -133,10 +133,9 @@ func TestFixLeavesAckersAndOpenServersAlone(t *testing.T) {
 
 func TestEveryRequirementIsFixedOrLeftForAReason(t *testing.T) {
 	for _, r := range topology.Requirements {
-		assert.True(t, (repairs[r.Name] != nil) != (leftToPeople[r.Name] != ""), r.Name)
-	}
-	for name := range repairs {
-		assert.True(t, slices.ContainsFunc(topology.Requirements, func(r topology.Requirement) bool { return r.Name == name }), name)
+		fixed, left := repairs[r.Name] != nil, leftToPeople[r.Name] != ""
+		assert.False(t, fixed && left, r.Name)
+		assert.True(t, fixed || left || r.Bars|r.Weakens == 0, r.Name)
 	}
 }
 

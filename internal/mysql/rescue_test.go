@@ -114,9 +114,9 @@ func TestACloneGetsPastPreparedXAAndTheWaitingCommitsOfItsDonor(t *testing.T) {
 	require.ErrorContains(t, b.server.Clone(ctx, a.Place()), "GRANT XA_RECOVER_ADMIN")
 	asRoot(t, b.mysqld, "SET GLOBAL read_only = OFF", "GRANT XA_RECOVER_ADMIN ON *.* TO fd_control", closeSQL)
 
-	b.server.cfg.Replication.Account.Password = "wrong"
-	require.Error(t, b.server.Clone(ctx, a.Place()))
-	b.server.cfg.Replication = credentials.Replication
+	refused := control(t, b.mysqld)
+	refused.cfg.Timeout, refused.cfg.Replication.Account.Password = time.Minute, "wrong"
+	require.Error(t, refused.Clone(ctx, a.Place()))
 	prepared := func() (xids []string) {
 		require.NoError(t, b.server.read(ctx, "XA", time.Minute, func(ctx context.Context, conn *sql.Conn) (err error) {
 			xids, err = preparedXA(ctx, conn)
@@ -129,7 +129,17 @@ func TestACloneGetsPastPreparedXAAndTheWaitingCommitsOfItsDonor(t *testing.T) {
 	asRoot(t, a.mysqld, "SET GLOBAL read_only = OFF, GLOBAL rpl_semi_sync_source_enabled = ON")
 	write := a.Write("waits")
 	awaitFacts(t, a.server, "a commit waits", func(f topology.Facts) bool { return f.Source.Waiting > 0 })
-	require.NoError(t, b.server.Clone(ctx, a.Place()))
+	reader, err := b.mysqld.DB().BeginTx(ctx, nil) // makes DROP DATA last
+	require.NoError(t, err)
+	_, err = reader.ExecContext(ctx, "SELECT * FROM shop.facts")
+	require.NoError(t, err)
+	begun := make(chan error, 1)
+	go func() { begun <- b.server.Clone(ctx, a.Place()) }()
+	awaitFacts(t, b.server, "it drops", func(f topology.Facts) bool { return f.Clone != nil && f.Clone.Stage == cloneDropStage })
+	require.NoError(t, b.server.Clone(ctx, a.Place()), "a step repeats it at every tick")
+	require.False(t, awaitFacts(t, b.server, "facts", func(topology.Facts) bool { return true }).SuperReadOnly, "that would end the drop")
+	require.NoError(t, reader.Rollback())
+	require.NoError(t, <-begun)
 	awaitFacts(t, b.server, "the copy waits too", func(f topology.Facts) bool { return strings.HasPrefix(f.Clone.Stage, "PAGE COPY") })
 	require.NoError(t, a.server.FreeLogins(ctx))
 	assert.Equal(t, servertest.Lost, <-write)

@@ -90,7 +90,7 @@ func (s *survey) begin(every time.Duration) {
 	if s.cancel = cancel; s.ready == nil {
 		s.ready, s.begun = ready, time.Now()
 	}
-	found := s.found
+	found, cfg := s.found, *s.cfg
 	s.running.Go(func() {
 		defer cancel()
 		defer close(ready)
@@ -101,7 +101,7 @@ func (s *survey) begin(every time.Duration) {
 				f()
 			}
 		}
-		found.refresh(ctx, *s.cfg, func() { unlessAbandoned(func() { s.found = found }) })
+		found.refresh(ctx, cfg, func() { unlessAbandoned(func() { s.found = found }) })
 		unlessAbandoned(func() { s.found, s.cancel, s.due = found, nil, s.next(found, every) })
 	})
 }
