@@ -27,8 +27,6 @@ type Finding struct {
 	Found string `json:"found"`
 	Why   string `json:"why"`
 	Mend  string `json:"mend,omitempty"`
-	// Tables are those that CLONE brings empty, in the finding about engines.
-	Tables []string `json:"tables,omitempty"`
 }
 
 // mendBy replaces the row's general advice, unless mend is empty.

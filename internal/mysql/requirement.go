@@ -82,7 +82,7 @@ func (e *examined) refine(name string, f Finding) Finding {
 	case topology.ReqPromote: // a person's choice is no fault
 		f.Level, f.Mend, f.Found = OK, "", "promote: "+string(cmp.Or(at.server.Promote, topology.PromoteNeutral))
 	case "engines":
-		if f.Tables = e.facts.ForeignTables; !e.tablesKnown {
+		if !e.tablesKnown {
 			return at.doubtful(name, "not known: the tables could not be listed with the control account")
 		}
 	case "clone":

@@ -60,7 +60,7 @@ func TestFactsTellWhatAServerLeavesOut(t *testing.T) {
 		assert.NotEqual(t, OK, f.Level, name)
 		assert.Equal(t, found, f.Found)
 	}
-	assert.Contains(t, finding(t, findings, "a", "engines").Tables, "shop.old (MyISAM)")
+	assert.Contains(t, finding(t, findings, "a", "engines").Found, "shop.old (MyISAM)")
 
 	// An account of an earlier release may read less, and is shown the rest.
 	require.NoError(t, a.Exec(ctx, "REVOKE REPLICATION CLIENT ON *.* FROM "+grantee(credentials.Probe)))
