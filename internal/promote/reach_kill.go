@@ -21,7 +21,7 @@ func killed(ctx context.Context, s stepContext) (string, error) {
 	}
 	if err := s.Kill(ctx, info, s.plan.Why); err != nil {
 		_, failed := fenced(ctx, s)
-		return fmt.Sprintf("not killed (%v): fenced by SQL", err), failed
+		return fmt.Sprintf("not killed but fenced by SQL: %v", err), failed
 	}
 	if facts, err := server.Look(ctx); err == nil && facts.Open() {
 		_, failed := fenced(ctx, s)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -101,5 +102,20 @@ func TestAStepThatFailsLeavesTheReceiverAsItFoundIt(t *testing.T) {
 		facts, _ := server.Look(t.Context())
 		require.ErrorContains(t, setReplicaSemiSync(t.Context(), server, facts, true), "no plugin")
 		assert.Equal(t, found, server.link.IO)
+	}
+}
+
+func TestAFailoverOutlivesAGuardThatWasLostWithItsHost(t *testing.T) {
+	open := Progress{Plan: Plan{Kind: Failover, From: "a", Target: "b", Commit: 1, Steps: []Step{{Goal: Killed, Server: "a"}, {Goal: Writable}}}}
+	for silent, want := range map[time.Duration]Course{0: Abort, 2 * time.Second: Hold, 3 * time.Second: Skip} {
+		c := cases(t)["healthy/all-well"]
+		if silent > 0 {
+			c = cases(t)["master-dead/refused-and-lost-by-its-replicas"]
+			for _, v := range c.Views {
+				v.Sightings["a"] = topology.Sighting{Contact: topology.Silent, Unanswered: topology.Duration(silent)}
+			}
+		}
+		course, why := Resume(c, open, "the guard has not answered")
+		assert.Equal(t, want, course, "%s: %s", silent, why)
 	}
 }

@@ -22,6 +22,9 @@ const (
 	// GiveWay gives a rebuild up for another repair. Nothing failed, and it can wait for
 	// the end of a tick.
 	GiveWay Course = "give-way"
+	// Hold leaves the step that failed alone for now, and Skip goes on without it.
+	Hold Course = "hold"
+	Skip Course = "skip"
 )
 
 // rebuildPatience is how long a server that restarts with its new data may be away.
@@ -103,7 +106,7 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 	p, plan := c.Digest(), open.Plan
 	switch {
 	case plan.Steps[open.Next].Goal == Killed:
-		return Abort, fmt.Sprintf("%s is not known to be killed (%s): it is judged as a master without a guard", plan.From, failed)
+		return resumeUnkilled(c, plan, failed)
 	case plan.Steps[open.Next].Goal == Fenced && p.Missed(plan.From):
 		return Abort, fmt.Sprintf("%s does not answer any more and was not fenced: it is judged as a dead master", plan.From)
 	case plan.Loss == nil && p.Barred(plan.Target, topology.AsMaster) != nil:
@@ -128,6 +131,20 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 		return Abort, fmt.Sprintf("the old master %s answers again and nothing was opened: %s", plan.From, failed)
 	}
 	return GoOn, ""
+}
+
+// resumeUnkilled: a guard is lost with its host. The same failover then goes on when one without a guard would begin, so
+// that hooks and people see one.
+func resumeUnkilled(c topology.Case, plan Plan, failed string) (Course, string) {
+	c.Guarded = nil
+	p := c.Digest()
+	switch v := p.Judge(); {
+	case v.Action == topology.Failover && p.Missed(plan.From) && !better(p, plan):
+		return Skip, fmt.Sprintf("%s. The failover goes on without the kill: %s", failed, v.Why)
+	case v.Rule == topology.RuleMasterSuspect && p.Missed(plan.From) && p.MissedFor(plan.From) < 2*c.Chain.Policy.DeadAfter:
+		return Hold, ""
+	}
+	return Abort, fmt.Sprintf("%s is not known to be killed (%s): it is judged as a master without a guard", plan.From, failed)
 }
 
 // better says that another heir would be promoted by now: the plan's own was lost
@@ -162,7 +179,11 @@ func resumeRepair(c topology.Case, open Progress, failed string) (Course, string
 // giveWay: not for a plan that waits for the end of a pause. A person may have asked for the rebuild, and the rules
 // would not plan it again.
 func giveWay(c topology.Case) (Course, string) {
-	due := c.Digest().Due()
+	p := c.Digest()
+	due := p.Due()
+	if due.Action == topology.Reopen && p.AwaitsRebuild() != "" { // an open master would only collect commits that wait
+		return GoOn, ""
+	}
 	if may, _ := c.Chain.MayAct(c.Now, due.Action); may && For(c, due) != nil {
 		return GiveWay, GivesWay + due.Why
 	}

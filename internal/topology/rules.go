@@ -35,7 +35,7 @@ var Rules = []Rule{
 	{Name: RuleMasterDeadNoTarget, Action: Wait, Severity: Critical, AboutMaster: true,
 		Title:          "master dead, nobody can be promoted",
 		BlocksFailover: "acknowledged writes would be lost",
-		Why:            "The master is dead. The server to promote is gone too, or an acker that may have acknowledged writes, or every direct replica that could confirm the death.",
+		Why:            "The master is dead. The server to promote fails a requirement or is gone too, or an acker that may have acknowledged writes, or every direct replica that could confirm the death.",
 		Do:             "Bring one of the named servers back; failoverd then continues by itself. If its host is lost: `failoverd dead PRODUCT SERVER`, or `failoverd failover PRODUCT --accept-data-loss --dry-run`.",
 		when:           deadBut(noTarget)},
 	{Name: RuleMasterDeadFarBehind, Action: Alert, Severity: Critical, AboutMaster: true,

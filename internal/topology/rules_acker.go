@@ -179,7 +179,7 @@ func durabilityWeak(p *Assessment) (found, bool) {
 		} else if p.Chain.IsAcker(s.Name) || p.wanted(s) || s.Name == next {
 			role = AsAcker
 		}
-		if u := p.weak(s.Name, role); u != nil {
+		if u := p.weak(s.Name, role); u != nil && (role == AsMaster || u.Bars == 0) { // else it is server-unfit
 			return found{server: s.Name, why: fmt.Sprintf("%s (%s) fails %s; %s. To change that: %s", s.Name, s.Seat, u, u.row.Why, u.Mend)}, true
 		}
 	}

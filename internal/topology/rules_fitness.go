@@ -52,7 +52,7 @@ func serverUnfit(p *Assessment) (found, bool) {
 		if u := seen.excluded; u != nil && s.Standing != Maintenance {
 			return found{server: s.Name, why: fmt.Sprintf("%s cannot take part and is left alone (%s). To change that: %s", s.Name, u, u.Mend)}, true
 		}
-		if s.Standing != In || !seen.up() {
+		if s.Standing != In || !seen.up() || s.Seat == Master && p.Chain.Policy.Durability == SemiSync && p.weak(s.Name, AsMaster) != nil {
 			continue
 		}
 		expected := commits

@@ -48,6 +48,6 @@ func masterFrozen(p *Assessment) (found, bool) {
 	if m.unanswered < after || !agree || !p.canFailOver() {
 		return found{}, false
 	}
-	return found{server: p.master.Name, why: fmt.Sprintf("%s is %s for %s; %s: failoverd has it killed by its guard",
+	return found{server: p.master.Name, why: fmt.Sprintf("%s is %s for %s; %s: its guard is asked to kill it",
 		p.master.Name, m.contacts(p.Watchers), m.unanswered.Std().Round(10*time.Millisecond), how)}, true
 }

@@ -120,6 +120,10 @@ func noTarget(p *Assessment) (found, bool) {
 	if _, _, confirmed := p.dead(); why == "" && !confirmed {
 		why = fmt.Sprintf("only a direct replica can confirm that it is dead. If you know that it is: \"failoverd failover %s --reason TEXT\" promotes %s", p.Chain.Product, target.server.Name)
 	}
+	if target == nil && p.tooFewToRevoke() == "" && p.Barred(p.Fullest(), AsMaster) != nil {
+		why += fmt.Sprintf(". Start %s again, or see what going on would lose: \"failoverd failover %s --accept-data-loss --dry-run\"",
+			p.master.Name, p.Chain.Product)
+	}
 	return found{why: why}, why != ""
 }
 

@@ -27,7 +27,7 @@ func (p *Assessment) silentLink(s *seen) bool {
 
 func linkSilent(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
-		if seen := p.seen[s.Name]; p.silentLink(seen) {
+		if seen := p.seen[s.Name]; p.Up(p.master.Name) && p.silentLink(seen) {
 			link := seen.facts.Link
 			why := fmt.Sprintf("%s has received nothing from %s for %s", s.Name, link.SourceAddr, lasting(link.Silence))
 			if link.IOError != "" {

@@ -67,8 +67,12 @@ func (p *Assessment) wayOut() string {
 	if p.failoverHelps() {
 		return fmt.Sprintf("To go on at another master, without loss: \"failoverd failover %s --reason TEXT\"", product)
 	}
-	return fmt.Sprintf("Bring an acker back. Or go on unprotected: \"failoverd mode %s observe\", then SET GLOBAL rpl_semi_sync_source_enabled = OFF at %s",
-		product, p.master.Name)
+	first := "Bring an acker back"
+	if name := p.AwaitsRebuild(); name != "" {
+		first = name + " is being rebuilt, and writes go on when that is done"
+	}
+	return fmt.Sprintf("%s. Or go on unprotected: \"failoverd mode %s observe\", then SET GLOBAL rpl_semi_sync_source_enabled = OFF at %s",
+		first, product, p.master.Name)
 }
 
 // failoverHelps says that a server can be promoted without loss, and that another could acknowledge for it.
@@ -117,6 +121,20 @@ func (p *Assessment) onlyHopeCloning(works func(acker *seen) bool) string {
 	}
 	if change, _ := p.rescue(); len(change.Grow) > 0 {
 		return ""
+	}
+	return name
+}
+
+// AwaitsRebuild is the server whose rebuild has begun while no other could acknowledge, empty for none.
+func (p *Assessment) AwaitsRebuild() string {
+	name := ""
+	for _, s := range p.Chain.Servers {
+		switch {
+		case s.Standing == Quarantined && s.CloneMark != "":
+			name = s.Name
+		case p.Chain.AcksAtMaster() == 0, s.Name != p.master.Name && p.Up(s.Name) && s.Standing != Maintenance:
+			return ""
+		}
 	}
 	return name
 }

@@ -37,7 +37,14 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 		c = m.look(ctx, p, true)
 		c.Resting = m.restingAt(c.Now)
 		m.note(c, c.Judge(), failed) // what is true now, not what it was when the plan was made
-		if course, why := promote.Resume(c.Case, open, failed); course != promote.GoOn {
+		switch course, why := promote.Resume(c.Case, open, failed); course {
+		case promote.GoOn:
+		case promote.Hold:
+			return false, nil
+		case promote.Skip:
+			took := max(0, m.env.Now().Sub(p.OpenedAt))
+			return m.done(ctx, open, promote.Note{Step: open.Steps()[open.Next].String(), Text: why, Ms: took.Milliseconds(), Failed: true})
+		default:
 			return m.leave(ctx, open, course, why)
 		}
 	}
@@ -105,11 +112,16 @@ func (m *Controller) step(ctx context.Context, p journal.Product) (done bool, er
 	default:
 		m.event("step done", false, "kind", open.Plan.Kind, "step", step, "took", took.Round(time.Millisecond), "note", note.Text)
 	}
+	return m.done(ctx, open, note)
+}
+
+// done commits that the plan's next step is over.
+func (m *Controller) done(ctx context.Context, open promote.Progress, note promote.Note) (bool, error) {
 	m.failed, m.failedAt = "", ""
-	err = m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: open.Plan.Actor, Done: &journal.Done{
+	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: open.Plan.Actor, Done: &journal.Done{
 		Product: m.product, Plan: open.Plan.ID, Index: open.Next, Undoing: open.Undoing, Note: note}})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
-		return false, fmt.Errorf("record %s of %s: %w", step, m.product, err)
+		return false, fmt.Errorf("record %s of %s: %w", note.Step, m.product, err)
 	}
 	if open.Plan.Kind.Promotes() && !open.Undoing && open.Next == open.Plan.Commit {
 		m.promoted(open.Plan)
