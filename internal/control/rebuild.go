@@ -129,6 +129,9 @@ func orRestore(live topology.Case, name string, err error) error {
 func rebuildNotes(live topology.Case, plan promote.Plan) []string {
 	server, _ := live.Chain.Server(plan.Target)
 	notes := []string{fmt.Sprintf("%s is %s: %s", server.Name, server.Standing, server.Why)}
+	if server.Standing == topology.In {
+		notes[0] = server.Name + " leaves rotation first"
+	}
 	for _, step := range plan.Steps {
 		if step.Goal == promote.Cloned {
 			donor, _ := live.Chain.Server(step.Source)

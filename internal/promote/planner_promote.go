@@ -365,7 +365,7 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 	case target.Seat == topology.Dump:
 		say("%s is the dump slave and is never promoted", target.Name)
 		return reasons
-	case target.Name != candidate.Name:
+	case target.Name != candidate.Name && p.Barred(target.Name, topology.AsMaster) == nil:
 		say("%s is a slave: let it change places with the candidate first: \"failoverd raise %s %s\"", target.Name, chain.Product, target.Name)
 	}
 	if !p.Up(old) || mf == nil {

@@ -111,6 +111,7 @@ var (
 )
 
 func onlyTwo(c *Case)    { c.Chain.Servers = c.Chain.Servers[:2] }
+func marked(c *Case)     { c.Chain.HighWater = GTIDSpan(c.Chain.Servers[0].UUID, 1, 90) }
 func guarded(c *Case)    { c.Guarded = []string{"a"} }
 func failedOver(c *Case) { c.Chain.Last = &Promotion{Kind: "failover", At: c.Now.Add(-time.Minute)} }
 
@@ -161,6 +162,12 @@ var changedCases = []struct {
 	{"another product's master", RuleServerUnfit, "d", together(foreignAt("d"), listed("d", func(s *Server) { s.Standing, s.UUID = Out, "" }))},
 	{"an address that leads elsewhere now", RuleServerUnfit, "d", foreignAt("d")},
 	{"an emptied slave", RuleServerLeftBehind, "c", emptiedAt("c")},
+	{"a gap in its GTIDs", RuleServerLeftBehind, "d", together(marked, at("d", func(f *Facts) {
+		f.Executed = f.Executed.Minus(GTIDSpan(f.Link.SourceUUID, 20, 30))
+	}))},
+	{"lag is no gap", RuleHealthy, "", together(marked, at("d", func(f *Facts) {
+		f.Executed, f.Link.Received = GTIDSpan(f.Link.SourceUUID, 1, 20), GTIDSet{}
+	}))},
 	{"an emptied acker", RuleMasterDeadNoTarget, "a", together(masterKilled, emptiedAt("b"))},
 	{"an outside source is left alone", RuleHealthy, "", together(
 		at("a", func(f *Facts) {

@@ -105,8 +105,12 @@ func (f *Fitness) suspicion(e *examined, hops int) *Suspicion {
 	switch {
 	case e.server.Seat == Master || hops == 0:
 		return nil
-	case e.server.Suspect != nil || e.facts.Link == nil:
+	case e.server.Suspect != nil:
 		return e.server.Suspect
+	case e.joinsWithBurned():
+		return &Suspicion{Why: "it was outside the inventory when the chain took transactions back, and may have their rows"}
+	case e.facts.Link == nil:
+		return nil
 	}
 	if r := e.skips(InApplier); r != nil {
 		return &Suspicion{Requirement: r.Name, Why: "it replicated with " + r.check.found(e.subject)}
@@ -122,6 +126,16 @@ func (f *Fitness) suspicion(e *examined, hops int) *Suspicion {
 		return theirs.Inherited("it replicated from " + source.server.Name)
 	}
 	return nil
+}
+
+// joinsWithBurned says that a server is seen for the first time, and replicated GTIDs that are empty transactions in the
+// chain. One that was just restored has them from the backup, in no binary log.
+func (e *examined) joinsWithBurned() bool {
+	if e.server.UUID != "" || e.server.Standing != Out {
+		return false
+	}
+	burned := e.facts.Executed.Common(e.fitness.chain.Burned)
+	return !burned.Empty() && (e.facts.Link != nil || !e.facts.Purged.Contains(burned))
 }
 
 func (e *examined) skips(where Skipping) *Requirement {
@@ -192,8 +206,10 @@ func (f *Fitness) Offers(name, source string) bool {
 }
 
 // Fails says whether the named server fails the named requirement.
-func (f *Fitness) Fails(name, requirement string) bool {
-	return f.first(name, func(u Unmet) bool { return u.Requirement == requirement }) != nil
+func (f *Fitness) Fails(name, requirement string) bool { return f.failed(name, requirement) != nil }
+
+func (f *Fitness) failed(name, requirement string) *Unmet {
+	return f.first(name, func(u Unmet) bool { return u.Requirement == requirement })
 }
 
 // weak is why the product is not protected while the named server has one of these roles.

@@ -117,3 +117,12 @@ func TestWhatARewindSavedCountsAsSaved(t *testing.T) {
 	assert.Equal(t, RuleServerQuarantined, changed(t, committed).Judge().Rule)
 	assert.Equal(t, RuleServerRebuild, changed(t, committed, func(c *Case) { c.Chain.Retired = cut }).Judge().Rule)
 }
+
+func TestAServerThatJoinsWithBurnedGTIDsIsDoubted(t *testing.T) {
+	added := listed("d", func(s *Server) { s.Standing, s.UUID = Out, "" })
+	burned := func(c *Case) { c.Chain.Burned = GTIDSpan(c.Chain.Servers[0].UUID, 7, 7) }
+	restored := at("d", func(f *Facts) { f.Link, f.Purged = nil, f.Executed })
+	assert.True(t, changed(t, added, burned).Fails("d", ReqCompleteData))
+	assert.False(t, changed(t, added).Fails("d", ReqCompleteData))
+	assert.False(t, changed(t, added, burned, restored).Fails("d", ReqCompleteData))
+}

@@ -26,6 +26,7 @@ const (
 	Publish    Action = "publish"
 	Raise      Action = "raise"
 	Rebuild    Action = "rebuild"
+	Restore    Action = "restore"
 	Record     Action = "record" // another server is the master already
 )
 

@@ -77,9 +77,6 @@ const (
 	RestoreOrderLasts = Duration(8 * time.Second)
 )
 
-// Restore is the action of the rule server-refill.
-const Restore Action = "restore"
-
 // RefillStage is how far an automatic restore is.
 type RefillStage int
 

@@ -143,12 +143,38 @@ func (f *Facts) filters() []string {
 	})
 }
 
-// emptied finds a replica with a new data directory. An emptied master has rules of its own.
-func (s subject) emptied() string {
-	if s.server.Seat == Master || s.facts == noFacts || !s.fitness.chain.Emptied(*s.server, *s.facts) {
+// lostData finds a replica with a new data directory, or one that passed transactions over. A master has rules of its own.
+func (s subject) lostData() string {
+	chain := s.fitness.chain
+	switch {
+	case s.server.Seat == Master || s.facts == noFacts:
+		return ""
+	case chain.Emptied(*s.server, *s.facts):
+		return "it was started on an empty data directory"
+	case s.server.Standing != In || s.facts.Link == nil:
 		return ""
 	}
-	return "it has none of the chain's data"
+	if gaps := chain.gaps(s.facts.Held()); !gaps.Empty() {
+		return fmt.Sprintf("it passed over %d transactions and has later ones: %s", gaps.Count(), gaps)
+	}
+	return ""
+}
+
+// gaps are transactions that a replica lacks although it has some that the master committed after them, as when it had the
+// master's server_id for a while. Fetched again, they would be applied out of order.
+func (c *Chain) gaps(held GTIDSet) (gaps GTIDSet) {
+	master, _ := c.At(Master)
+	runs := held.runs(master.UUID)
+	if len(runs) <= 1 && held.Contains(c.Opened) {
+		return gaps
+	}
+	outOfOrder := c.Burned.Union(c.Burning).Union(c.Retired)
+	own := c.HighWater.OfServer(master.UUID).Minus(outOfOrder)
+	later := held.Common(own).Minus(c.Opened)
+	if later.Empty() || len(c.HighWater.runs(master.UUID)) > 1 { // a master with gaps of its own fills them
+		return gaps
+	}
+	return c.Opened.Union(own.Common(GTIDSpan(master.UUID, 1, later.Last(master.UUID)))).Minus(held)
 }
 
 // foreign finds a server that has databases, and neither a transaction nor a source in common with the chain.

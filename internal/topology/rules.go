@@ -121,7 +121,7 @@ var Rules = []Rule{
 		Do:   "Find out who wrote there. The transactions are saved before the server's data is replaced.",
 		when: serverErrant},
 	{Name: RuleServerLeftBehind, Action: Quarantine,
-		Why:  "A replica lacks transactions that its source has already deleted from its binary log, so it can never catch up; or it was started on an empty data directory.",
+		Why:  "A replica lacks transactions that its source has already deleted from its binary log, so it can never catch up; or it was started on an empty data directory, or passed transactions over.",
 		Do:   "Keep binary logs for longer (`binlog_expire_logs_seconds`) than a server may be away.",
 		when: serverLeftBehind},
 	{Name: RuleAckersLost, Action: Reform,

@@ -41,8 +41,8 @@ func serverLeftBehind(p *Assessment) (found, bool) {
 		if s.Name == p.master.Name || (s.Standing != In && s.Standing != Out) || !seen.up() || seen.facts == nil || p.rests(RuleServerLeftBehind, s.Name) {
 			continue
 		}
-		if s.Standing == In && p.Fails(s.Name, ReqHasData) && p.measure() != nil {
-			return found{server: s.Name, why: s.Name + " was started on an empty data directory, so it has to be cloned"}, true
+		if u := p.failed(s.Name, ReqHasData); s.Standing == In && u != nil && p.measure() != nil {
+			return found{server: s.Name, why: s.Name + " has to be cloned: " + u.Found}, true
 		}
 		if seen.facts.Link != nil && seen.facts.Link.IO == On {
 			continue

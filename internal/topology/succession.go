@@ -173,7 +173,7 @@ func (p *Assessment) absent(acker string) string {
 	case !s.up():
 		return s.contacts(p.Watchers)
 	case p.Fails(acker, ReqHasData):
-		return "emptied"
+		return p.failed(acker, ReqHasData).Found
 	}
 	return ""
 }

@@ -40,6 +40,7 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 		switch course, why := promote.Resume(c.Case, open, failed); course {
 		case promote.GoOn:
 		case promote.Hold:
+			m.hurries = true
 			return false, nil
 		case promote.Skip:
 			took := max(0, m.env.Now().Sub(p.OpenedAt))
