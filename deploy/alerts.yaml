@@ -198,7 +198,7 @@ groups:
           description: "failoverd explain {{ $labels.product }} says whom it waits for, or why failoverd may not act."
 
       - alert: FailoverdRebuildLong
-        expr: failoverd_rule{rule="server-rebuild"} == 1 or max by (product, kind) (failoverd_open_plan{kind="rebuild"}) == 1
+        expr: failoverd_rule{rule=~"server-rebuild|server-refill"} == 1 or max by (product, kind) (failoverd_open_plan{kind="rebuild"}) == 1
         for: 12h
         labels: {severity: warning}
         annotations:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -49,7 +50,8 @@ func arrivalOf(p api.Product, name string, replace bool) arrival {
 	case s.Excluded && holdsForeignData(*s):
 		return arrival{copy: true, text: name + " has nothing of this chain"} // orderCopy refuses unless its data was given up
 	case s.Excluded:
-		return arrival{stuck: console.Unmet(name, s.Unmet[0]), help: "the same command again follows it"}
+		faults := console.Unmet(map[string][]topology.Unmet{name: s.Unmet})
+		return arrival{stuck: strings.Join(faults, ". "), help: "the same command again follows it"}
 	case !s.Up || s.Facts == nil:
 		return arrival{text: fmt.Sprintf("%s does not answer the watchers yet (%s)", name, s.Contacts)}
 	case s.Standing == topology.In:

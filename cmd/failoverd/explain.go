@@ -100,10 +100,8 @@ func (c *cli) printFitness(f api.Fitness) {
 	if f.ProtectedWhy != "" {
 		c.say("  ", "not protected: "+f.ProtectedWhy)
 	}
-	for _, name := range slices.Sorted(maps.Keys(f.Unmet)) {
-		for _, u := range f.Unmet[name] {
-			c.say("  ", console.Unmet(name, u))
-		}
+	for _, text := range console.Unmet(f.Unmet) {
+		c.say("  ", text)
 	}
 	for _, w := range f.Warnings {
 		c.say("  ", "warning: "+w.Text)

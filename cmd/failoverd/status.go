@@ -323,7 +323,7 @@ func (c *cli) sayProduct(p api.Product, brake api.Brake) {
 	c.sayCopies(p)
 }
 
-// sayFitness names what protection lacks, the requirements that servers fail, and the warnings. It repeats no sentence.
+// sayFitness names what protection lacks, the requirements that servers fail, and the warnings.
 func (c *cli) sayFitness(p api.Product) {
 	said := map[string]bool{p.Verdict.Why: true}
 	for _, v := range p.Also {
@@ -336,12 +336,8 @@ func (c *cli) sayFitness(p api.Product) {
 	default:
 		c.say(p.Name+": ", "not protected: "+p.ProtectedWhy)
 	}
-	for _, s := range p.Servers {
-		for _, u := range s.Faults() {
-			if text := console.Unmet(s.Name, u); !said[text] {
-				c.say(p.Name+": ", text)
-			}
-		}
+	for _, text := range console.Unmet(p.Unmet()) {
+		c.say(p.Name+": ", text)
 	}
 	for _, w := range p.Warnings {
 		c.say(p.Name+": ", "warning: "+w.Text)

@@ -140,8 +140,10 @@ func serverRemarks(s api.Server, source string) (string, console.Style) {
 	if s.Promote != "" {
 		add(console.Plain, "promote: %s", s.Promote)
 	}
-	for _, u := range s.Faults() {
-		add(console.Warn, "fails %s", u.Requirement)
+	for _, u := range s.Unmet {
+		if u.Requirement != topology.ReqPromote {
+			add(console.Warn, "fails %s", u.Requirement)
+		}
 	}
 	if !s.Up {
 		add(console.Bad, "%s", s.Contacts)

@@ -50,9 +50,13 @@ func (p Product) NeedsAttention() bool {
 	return p.Verdict.Action != topology.None || p.Open != nil || len(p.Also) > 0 || !p.Protected && p.Policy.Durability == topology.SemiSync
 }
 
-// Faults are the unmet requirements without the one that a person chose in the inventory.
-func (s Server) Faults() []topology.Unmet {
-	return slices.DeleteFunc(slices.Clone(s.Unmet), func(u topology.Unmet) bool { return u.Requirement == topology.ReqPromote })
+// Unmet are the requirements that the product's servers fail, by server.
+func (p Product) Unmet() map[string][]topology.Unmet {
+	out := map[string][]topology.Unmet{}
+	for _, s := range p.Servers {
+		out[s.Name] = s.Unmet
+	}
+	return out
 }
 
 // Comparison is the outcome of the latest "failoverd verify". It is a record of the past: Server.Suspect says what holds now.

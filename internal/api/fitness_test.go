@@ -27,9 +27,11 @@ func seeChanged(b *apitest.Backend, views []topology.View, server string, change
 
 func TestABarredServerIsShownAndIsNoReader(t *testing.T) {
 	b, url := serve(t)
-	seeChanged(b, apitest.HealthyViews("shop"), "db2", func(s *topology.Sighting) { s.Facts.Partial = []string{"REPLICATE_IGNORE_DB secret"} })
+	filter := []string{"REPLICATE_IGNORE_DB secret"}
+	seeChanged(b, apitest.HealthyViews("shop"), "db2", func(s *topology.Sighting) { s.Facts.Partial = filter })
 	p := into[api.Status](t, "GET", url+"/v1/status", "").Products[0]
 	assert.False(t, p.Protected)
+	assert.Equal(t, "db1", p.Servers[2].Source, "nobody is told to follow db2")
 	require.NotEmpty(t, p.Servers[1].Unmet)
 	assert.Equal(t, "filters", p.Servers[1].Unmet[0].Requirement)
 	assert.NotEmpty(t, into[api.Explanation](t, "GET", url+"/v1/products/shop/explain", "").Unmet["db3"], "it replicates from db2")

@@ -67,7 +67,6 @@ type handler struct {
 	now      func() time.Time
 
 	publishable func([]topology.Chain) error
-	published   func() *publish.Head // nil when no config is served
 	// inventory is held from the last look at the inventory until its change is in the journal.
 	inventory sync.Mutex
 	dryRun    dryRun
@@ -107,9 +106,6 @@ func NewHandler(b Backend, o Options) API {
 	raw("GET /v1/events", people, http.HandlerFunc(h.events))
 	raw("GET /livez", anybody, http.HandlerFunc(alive))
 	raw("GET /readyz", anybody, http.HandlerFunc(h.ready))
-	if feed, ok := o.Feed.(*publish.Feed); ok {
-		h.published = feed.Head
-	}
 	if o.Feed != nil {
 		raw(publish.FeedPath, readers, h.noteFollowers(o.Feed))
 	}

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -77,46 +76,29 @@ func (h *handler) changeInventory(ctx context.Context, c *call) (any, error) {
 	change.Notes = append(change.Notes, edit.ReleaseNotes()...)
 	if ask.DryRun {
 		h.dryRun.keep(ask.Inventory, h.now(), found)
-		change.Left, err = h.editor(c).Preview(ctx, edit)
+		change.Left, err = h.control.PreviewInventory(ctx, c.caller(), edit)
 		return change, err
 	}
-	change.Left, err = h.editor(c).Apply(ctx, edit, journal.Inventory{Chains: wanted, Remove: ask.Remove})
-	if errors.Is(err, control.ErrHalfRemoved) {
-		return nil, &Error{Code: UnknownOutcome, Message: err.Error(), Help: helpHalfRemoved}
-	}
+	change.Left, err = h.control.ApplyInventory(ctx, c.caller(), edit)
 	change.Applied = err == nil
 	return change, err
 }
 
-const helpHalfRemoved = `apply the same inventory again to finish it. To keep a product after all: "failoverd mode PRODUCT auto". ` +
-	`To keep a server: "failoverd maintenance PRODUCT SERVER --end"`
-
 // maxInventory is for tens of thousands of chains, twice.
 const maxInventory = 32 << 20
-
-func (h *handler) editor(c *call) control.InventoryEditor {
-	look := func(ctx context.Context, product string) (topology.Case, error) {
-		live, err := h.backend.Live(ctx, product, true)
-		return live.Case, err
-	}
-	return control.InventoryEditor{Journal: h.backend, Look: look, Now: h.now, Actor: c.actor, Via: c.via}
-}
 
 // editOf is what the request makes of this state.
 func (h *handler) editOf(state *journal.State, wanted []topology.Chain, ask InventoryRequest) (edit control.InventoryChange, err error) {
 	if err := ask.stale(state); err != nil {
 		return edit, err
 	}
-	if edit, err = control.NewInventoryChange(state, journal.Inventory{Chains: wanted, Remove: ask.Remove}); err != nil {
+	if edit, err = h.control.NewInventoryChange(state, journal.Inventory{Chains: wanted, Remove: ask.Remove}); err != nil {
 		return edit, err
 	}
 	if h.publishable != nil && len(wanted) > 0 {
 		if err := h.publishable(slices.Collect(maps.Values(edit.After))); err != nil {
 			return edit, &Error{Code: Refused, Message: err.Error(), Help: "give some of the products to other watchers"}
 		}
-	}
-	if h.published != nil && h.published() != nil {
-		edit.Published = slices.Collect(maps.Keys(h.published().Document.Products))
 	}
 	edit.ReplaceData = ask.ReplaceData
 	return edit, nil

@@ -79,7 +79,8 @@ func TestReplaceDataTakesNoServerOfAnotherProduct(t *testing.T) {
 
 func TestWhatIsSwitchedOffBeforeARemoval(t *testing.T) {
 	const db3 = "      - {name: db3, host: 10.0.0.3, port: 3306, zone: c, seat: slave}\n"
-	server, product := api.InventoryRequest{Inventory: strings.Replace(shopInventory, db3, "", 1)}, api.InventoryRequest{Remove: []string{"shop"}}
+	server := api.InventoryRequest{Inventory: strings.Replace(shopInventory, db3, "", 1)}
+	product := api.InventoryRequest{Remove: []string{"shop"}}
 	lose := func(name string) func(*apitest.Backend) {
 		return func(b *apitest.Backend) { b.See("shop", apitest.LostViews("shop", name)...) }
 	}
@@ -97,7 +98,8 @@ func TestWhatIsSwitchedOffBeforeARemoval(t *testing.T) {
 		done    string
 		left    []string
 	}{
-		"a slave":                              {ask: server, done: "disarmed db3, standing db3 maintenance, published, release, inventory"},
+		"a slave": {ask: server,
+			done: "disarmed db3, standing db3 maintenance, published, release, inventory"},
 		"a slave that does not answer":         {prepare: lose("db3"), ask: server, done: "inventory", left: []string{"db3"}},
 		"a slave that another product has too": {prepare: func(b *apitest.Backend) { b.AddShop("twin") }, ask: server, done: "inventory"},
 		"a product": {ask: product,

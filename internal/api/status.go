@@ -221,7 +221,7 @@ func productOf(live Live, open *promote.Progress) Product {
 
 func serverOf(chain topology.Chain, assessment *topology.Assessment, server topology.Server) Server {
 	s := Server{Server: server, Contacts: assessment.Contacts(server.Name), Up: assessment.Up(server.Name),
-		Source: chain.SourceOf(server.Name), Acker: chain.IsAcker(server.Name)}
+		Source: assessment.SourceFor(server.Name).Name, Acker: chain.IsAcker(server.Name)}
 	s.Unmet, s.Excluded = assessment.Unmet(server.Name), excluded(assessment, server.Name)
 	s.Up = s.Up || s.Excluded
 	facts, age := assessment.Facts(server.Name)

@@ -2,14 +2,57 @@ package console
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Unmet says in a sentence which requirement a server fails, what follows from that, and what helps.
-func Unmet(server string, u topology.Unmet) string {
-	if u.Bars != 0 {
-		return u.Refusal(server, u.Bars)
+// Unmet says which requirements servers fail, what follows from that, and what helps. Servers with the same fault share
+// a text. What a person chose in the inventory is left out, and so is a doubt while its cause is listed.
+func Unmet(byServer map[string][]topology.Unmet) []string {
+	var faults []string
+	servers := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(byServer)) {
+		for _, u := range byServer[name] {
+			if u.Requirement == topology.ReqPromote || u.Requirement == topology.ReqCompleteData && slices.ContainsFunc(byServer[name], skipsRows) {
+				continue
+			}
+			fault := fmt.Sprintf("%s. %s. To fix: %s", u, consequence(u), u.Mend)
+			if servers[fault] == nil {
+				faults = append(faults, fault)
+			}
+			servers[fault] = append(servers[fault], name)
+		}
 	}
-	return fmt.Sprintf("%s does not protect writes as %s (%s). To change that: %s", server, u.Weakens, u, u.Mend)
+	for i, fault := range faults {
+		verb := " fails "
+		if len(servers[fault]) > 1 {
+			verb = " fail "
+		}
+		faults[i] = strings.Join(servers[fault], ", ") + verb + fault
+	}
+	return faults
+}
+
+func skipsRows(u topology.Unmet) bool {
+	return slices.ContainsFunc(topology.Requirements, func(r topology.Requirement) bool {
+		return r.Name == u.Requirement && r.Skips == topology.InApplier
+	})
+}
+
+func consequence(u topology.Unmet) string {
+	if u.Bars != 0 {
+		return "Such a server may not be " + anyOf(u.Bars)
+	}
+	return "Writes are not protected while such a server is " + anyOf(u.Weakens)
+}
+
+func anyOf(roles topology.Role) string {
+	text := roles.String()
+	if last := strings.LastIndex(text, ", "); last >= 0 {
+		return text[:last] + " or " + text[last+2:]
+	}
+	return text
 }

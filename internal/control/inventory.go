@@ -17,19 +17,24 @@ type InventoryChange struct {
 	Before *journal.State
 	// After are all chains as they would be, by product.
 	After map[string]topology.Chain
-	// Published are the products in the published config. A product stays there once it was in mode auto.
-	Published []string
 	// Facts are those of the servers that answer, by address.
 	Facts map[string]topology.Facts
 	// ForeignData is what doctor found at servers that hold tables and nothing of their chain, by address.
 	ForeignData map[string]string
 	// ReplaceData names the servers, as PRODUCT/SERVER, whose data a person has given up.
 	ReplaceData []string
+
+	wanted journal.Inventory
+	// published are the products in the published config. A product stays there once it was in mode auto.
+	published []string
 }
 
 // NewInventoryChange merges the wanted inventory into the state's chains. The error is the journal's refusal.
-func NewInventoryChange(state *journal.State, wanted journal.Inventory) (c InventoryChange, err error) {
-	c = InventoryChange{Before: state, After: map[string]topology.Chain{}}
+func (s *Service) NewInventoryChange(state *journal.State, wanted journal.Inventory) (c InventoryChange, err error) {
+	c = InventoryChange{Before: state, After: map[string]topology.Chain{}, wanted: wanted}
+	if feed := s.WebServers.feed; feed != nil && feed.Head() != nil {
+		c.published = slices.Collect(maps.Keys(feed.Head().Document.Products))
+	}
 	for name, p := range state.Products {
 		c.After[name] = p.Chain
 	}
@@ -145,7 +150,7 @@ func (c InventoryChange) foreignMaster(product string, s topology.Server) bool {
 // managed says that failoverd has done more to a product than to observe it.
 func (c InventoryChange) managed(product string) bool {
 	chain := c.Before.Products[product].Chain
-	if chain.Mode == topology.Auto || chain.Epoch > 1 || chain.Acks > 0 || slices.Contains(c.Published, product) {
+	if chain.Mode == topology.Auto || chain.Epoch > 1 || chain.Acks > 0 || slices.Contains(c.published, product) {
 		return true
 	}
 	return c.Before.Planned(product)

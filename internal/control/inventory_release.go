@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -14,24 +13,6 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
-
-// InventoryJournal is what a change of the inventory needs of the leader.
-type InventoryJournal interface {
-	// State is the journal now, and Changed is closed at its next change.
-	State() *journal.State
-	Changed() <-chan struct{}
-	// Propose commits a command and returns the number of the plan that it accepts.
-	Propose(ctx context.Context, c journal.Command) (plan uint64, err error)
-}
-
-// InventoryEditor carries out one person's change of the inventory.
-type InventoryEditor struct {
-	Journal InventoryJournal
-	// Look examines the servers of a product now.
-	Look       func(ctx context.Context, product string) (topology.Case, error)
-	Now        func() time.Time
-	Actor, Via string
-}
 
 // departure is what leaves the inventory of one product.
 type departure struct {
@@ -88,44 +69,43 @@ func (d departure) plan(c topology.Case, actor string) (*promote.Plan, []string)
 	return promote.ForRelease(c, servers, actor), servers
 }
 
-// Preview says what would be left for a person to do. It changes nothing.
-func (e InventoryEditor) Preview(ctx context.Context, change InventoryChange) (left []string, err error) {
+// PreviewInventory says what would be left for a person to do. It changes nothing.
+func (s *Service) PreviewInventory(ctx context.Context, by Caller, change InventoryChange) (left []string, err error) {
 	return eachDeparture(change.departures(), func(d departure) ([]string, error) {
-		c, err := e.Look(ctx, d.product)
+		live, err := s.watcher.Live(ctx, d.product, true)
 		if err != nil {
 			return nil, err
 		}
-		plan, servers := d.plan(c, e.Actor)
+		plan, servers := d.plan(live.Case, by.Actor)
 		var done []promote.Note
 		if plan != nil {
 			done = make([]promote.Note, len(plan.Steps))
 		}
-		return promote.LeftAfterRelease(c, servers, plan, done), nil
+		return promote.LeftAfterRelease(live.Case, servers, plan, done), nil
 	})
 }
 
-// ErrHalfRemoved is wrapped when the release of servers began and the inventory may be as it was.
-var ErrHalfRemoved = errors.New("the removal began and was not finished")
+const helpHalfRemoved = `apply the same inventory again to finish it. To keep a product after all: "failoverd mode PRODUCT auto". ` +
+	`To keep a server: "failoverd maintenance PRODUCT SERVER --end"`
 
-// Apply has the controller release the servers that leave, then commits the inventory. It returns what is left for a
+// ApplyInventory has the controller release the servers that leave, then commits the inventory. It returns what is left for a
 // person to do. The same change again finishes one that was broken off.
-func (e InventoryEditor) Apply(ctx context.Context, change InventoryChange, wanted journal.Inventory) (left []string, err error) {
-	departures := change.departures()
+func (s *Service) ApplyInventory(ctx context.Context, by Caller, change InventoryChange) (left []string, err error) {
+	departures, wanted := change.departures(), change.wanted
 	if len(departures) == 0 {
-		_, err := e.propose(ctx, journal.Command{Inventory: &wanted})
-		return nil, err
+		return nil, s.commit(ctx, by, journal.Command{Inventory: &wanted})
 	}
 	if deadline, bounded := ctx.Deadline(); bounded { // a caller that goes away must not leave it half done
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(context.WithoutCancel(ctx), deadline)
 		defer cancel()
 	}
-	left, err = eachDeparture(departures, func(d departure) ([]string, error) { return e.release(ctx, d) })
+	left, err = eachDeparture(departures, func(d departure) ([]string, error) { return s.release(ctx, by, d) })
 	if err == nil {
-		err = e.commit(ctx, wanted)
+		err = s.commitInventory(ctx, by, wanted)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrHalfRemoved, err)
+		return nil, &Error{Code: UnknownOutcome, Message: "the removal may not be finished: " + err.Error(), Help: helpHalfRemoved}
 	}
 	return left, nil
 }
@@ -144,50 +124,50 @@ func eachDeparture(departures []departure, do func(departure) ([]string, error))
 	return slices.Concat(left...), err
 }
 
-func (e InventoryEditor) release(ctx context.Context, d departure) (left []string, err error) {
+func (s *Service) release(ctx context.Context, by Caller, d departure) (left []string, err error) {
 	if d.whole { // or the rules would switch semi-sync on again
-		if _, err := e.propose(ctx, journal.Command{Mode: &journal.SetMode{Product: d.product, Mode: topology.Observe}}); err != nil {
+		if err := s.commit(ctx, by, journal.Command{Mode: &journal.SetMode{Product: d.product, Mode: topology.Observe}}); err != nil {
 			return nil, err
 		}
 	}
 	for ctx.Err() == nil {
-		if _, err := e.awaitIdle(ctx, d.product); err != nil {
+		if _, err := s.awaitIdle(ctx, d.product); err != nil {
 			return nil, err
 		}
-		c, err := e.Look(ctx, d.product)
+		live, err := s.watcher.Live(ctx, d.product, true)
 		if err != nil {
 			return nil, err
 		}
-		plan, servers := d.plan(c, e.Actor)
+		plan, servers := d.plan(live.Case, by.Actor)
 		if plan == nil {
-			return promote.LeftAfterRelease(c, servers, nil, nil), nil
+			return promote.LeftAfterRelease(live.Case, servers, nil, nil), nil
 		}
-		if err := e.stillSpare(d); err != nil {
+		if err := s.stillSpare(d); err != nil {
 			return nil, err
 		}
-		plan.Via = e.Via
-		id, err := e.propose(ctx, journal.Command{Accept: plan})
+		plan.Via = by.Via
+		id, err := s.propose(ctx, by, journal.Command{Accept: plan})
 		if errors.Is(err, journal.ErrStale) { // a repair came first
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		end, err := e.awaitEnd(ctx, id)
+		end, err := s.awaitEnd(ctx, id)
 		if err != nil {
 			return nil, err
 		}
 		if end.Result != journal.ResultDone && !d.whole { // for a failover, which may need these servers
 			return nil, fmt.Errorf("plan %d of %s was %s", id, d.product, end.Outcome)
 		}
-		return promote.LeftAfterRelease(c, servers, plan, end.Phases), nil
+		return promote.LeftAfterRelease(live.Case, servers, plan, end.Phases), nil
 	}
 	return nil, ctx.Err()
 }
 
 // stillSpare fails when a leaving server became the master or an acker of a product that stays.
-func (e InventoryEditor) stillSpare(d departure) error {
-	p, known := e.Journal.State().Products[d.product]
+func (s *Service) stillSpare(d departure) error {
+	p, known := s.watcher.State().Products[d.product]
 	for _, name := range d.servers {
 		if known && !d.whole && (p.Chain.IsAcker(name) || p.Chain.Master() == name) {
 			return fmt.Errorf("the writes of %s depend on %s by now", d.product, name)
@@ -196,29 +176,29 @@ func (e InventoryEditor) stillSpare(d departure) error {
 	return nil
 }
 
-// commit waits for the repairs that follow a release, such as arming another slave: the journal takes no inventory for a
+// commitInventory waits for the repairs that follow a release, such as arming another slave: the journal takes no inventory for a
 // product with an open plan.
-func (e InventoryEditor) commit(ctx context.Context, wanted journal.Inventory) error {
+func (s *Service) commitInventory(ctx context.Context, by Caller, wanted journal.Inventory) error {
 	products := slices.Clone(wanted.Remove)
 	for _, chain := range wanted.Chains {
 		products = append(products, chain.Product)
 	}
 	for {
-		idle, err := e.awaitIdle(ctx, products...)
+		idle, err := s.awaitIdle(ctx, products...)
 		if err != nil {
 			return err
 		}
-		_, err = e.propose(ctx, journal.Command{Inventory: &wanted})
-		if err == nil || ctx.Err() != nil || e.Journal.State().Plans == idle.Plans {
+		err = s.commit(ctx, by, journal.Command{Inventory: &wanted})
+		if err == nil || ctx.Err() != nil || s.watcher.State().Plans == idle.Plans {
 			return err
 		}
 	}
 }
 
 // awaitIdle returns a state in which none of the products has an open plan.
-func (e InventoryEditor) awaitIdle(ctx context.Context, products ...string) (*journal.State, error) {
+func (s *Service) awaitIdle(ctx context.Context, products ...string) (*journal.State, error) {
 	for {
-		changed, state := e.Journal.Changed(), e.Journal.State()
+		changed, state := s.watcher.Changed(), s.watcher.State()
 		busy := slices.IndexFunc(products, func(name string) bool { return state.Products[name] != nil && state.Products[name].Open != nil })
 		if busy < 0 {
 			return state, nil
@@ -232,10 +212,10 @@ func (e InventoryEditor) awaitIdle(ctx context.Context, products ...string) (*jo
 	}
 }
 
-func (e InventoryEditor) awaitEnd(ctx context.Context, plan uint64) (journal.Entry, error) {
+func (s *Service) awaitEnd(ctx context.Context, plan uint64) (journal.Entry, error) {
 	for {
-		changed := e.Journal.Changed()
-		for _, entry := range slices.Backward(e.Journal.State().History) {
+		changed := s.watcher.Changed()
+		for _, entry := range slices.Backward(s.watcher.State().History) {
 			if entry.Plan == plan {
 				return entry, nil
 			}
@@ -246,9 +226,4 @@ func (e InventoryEditor) awaitEnd(ctx context.Context, plan uint64) (journal.Ent
 			return journal.Entry{}, fmt.Errorf("plan %d (%s) is still open", plan, promote.Release)
 		}
 	}
-}
-
-func (e InventoryEditor) propose(ctx context.Context, c journal.Command) (plan uint64, err error) {
-	c.At, c.Actor, c.Via = e.Now(), e.Actor, e.Via
-	return e.Journal.Propose(ctx, c)
 }

@@ -97,12 +97,7 @@ func chainOf(p api.Product, zones []string) chainView {
 }
 
 func cautions(p api.Product) []string {
-	var out []string
-	for _, s := range inOrder(p.Servers) {
-		for _, u := range s.Faults() {
-			out = append(out, console.Unmet(s.Name, u))
-		}
-	}
+	out := console.Unmet(p.Unmet())
 	for _, w := range p.Warnings {
 		out = append(out, w.Text)
 	}
