@@ -61,7 +61,11 @@ func TestABrokenRequirementLosesNothing(t *testing.T) {
 				d, err = deploy(ctx, program, shapeOf(1))
 				require.NoError(t, err)
 			}
-			r := d.newRound(1, Script{{Operation: b.name, Seat: candidate}, {Operation: "kill", Seat: master}})
+			seat := candidate
+			if row.Bars == 0 && row.Weakens == topology.AsMaster { // only a master can fail it
+				seat = master
+			}
+			r := d.newRound(1, Script{{Operation: b.name, Seat: seat}, {Operation: "kill", Seat: master}})
 			if t.Run(b.name, func(t *testing.T) { breakAndKill(t, r, row) }) {
 				continue
 			}
@@ -76,7 +80,7 @@ func TestABrokenRequirementLosesNothing(t *testing.T) {
 func breakAndKill(t *testing.T, r *round, row topology.Requirement) {
 	ctx := t.Context()
 	require.True(t, r.begin(ctx), r.Findings)
-	broken, before := r.inSeat(candidate), len(r.said())
+	broken, before := r.inSeat(r.Script[0].Seat), len(r.said())
 	r.do(ctx, r.Script[0])
 	require.Empty(t, r.Skipped)
 	assert.NoError(t, testenv.Poll(ctx, time.Minute, func(context.Context) error {
