@@ -8,9 +8,6 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Requirements returns the table.
-func Requirements() []topology.Requirement { return topology.Requirements }
-
 // examined is everything that the checks look at.
 type examined struct {
 	facts topology.Facts
