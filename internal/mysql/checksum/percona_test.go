@@ -52,6 +52,7 @@ func TestAgainstPtTableChecksum(t *testing.T) {
 	began = time.Now()
 	out, err := exec.CommandContext(t.Context(), "pt-table-checksum", "--no-version-check", "--recursion-method=none", "--databases=v",
 		"--replicate=v.checksums", "--no-check-binlog-format", "--chunk-size=10000",
+		"--set-vars=explain_format=TRADITIONAL", // else it finds no estimate of rows, and makes one chunk
 		fmt.Sprintf("h=%s,P=%d,u=pt,p=secret", l.master.Host, l.master.Port)).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	t.Log("pt-table-checksum took", time.Since(began))
