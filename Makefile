@@ -33,7 +33,7 @@ REAL := $(GO) list -test -f '{{with .ForTest}}{{.}} {{join $$.Deps " "}}{{end}}'
 # documents, sets of GTIDs in a word, and the formats that keep secrets out of whatever prints them.
 FOR_TESTS := ^internal/(sim|mutants|released|[a-z/]*test)/|^internal/object/memory|: (DefaultTiming|Requirements|MustGTIDSet|GTIDSpan|Options\.(Go)?String)$$
 
-.PHONY: help build demo test test-short test-versions check sim sim-day faults soak test-requirements upgrade mutants bench figures bench-followers bench-scale bench-snapshot bench-proxy screenshots lint cover release check-package clean
+.PHONY: help build demo test test-short test-versions check sim sim-day faults soak test-requirements test-cases upgrade mutants bench figures bench-followers bench-scale bench-snapshot bench-proxy screenshots lint cover release check-package clean
 
 help: ## print this
 	@awk -F ':.*## ' '/^[a-z -]+:.*## / {printf "  make %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -80,6 +80,9 @@ soak: build ## random faults and operator's work on real servers, FOR=10m; SEED=
 
 test-requirements: ## break each requirement at the candidate of a real chain and kill the master; ONLY=expression chooses
 	$(GO) test ./testenv/soak -run '^TestABrokenRequirementLosesNothing$$' -count=1 -timeout 2h -v -requirements '$(or $(value ONLY),.)'
+
+test-cases: ## known ways to lose writes or to stand still, on real servers, the slow ones too
+	$(GO) test ./testenv/e2e/protected -count=1 -timeout 30m -slow
 
 upgrade: ## the first released installation becomes this one, under load, with a change of master in each mixture
 	$(GO) test ./cmd/failoverd -run '^TestAReleasedInstallationIsUpgradedUnderLoad$$' -count=1 -timeout 15m -v -upgrade

@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	chosen = flag.String("requirements", "^(filters|sync-relay-log)$", "an expression for the requirements that are broken at real servers")
+	chosen = flag.String("requirements", "^(binlog-error-action|sync-relay-log)$", "an expression for the requirements to break")
 	binary = flag.String("binary", "", "the failoverd program; it is built when empty")
 )
 

@@ -83,7 +83,7 @@ func (r *round) healthy(ctx context.Context) error {
 		return errors.New("status says healthy, and no write is acknowledged")
 	case len(p.Servers) == len(r.Chain.Servers):
 		r.spare, r.changed = r.inSeat(slave), time.Now()
-		return errors.Join(errors.New("the fifth server does not leave"), r.checkTables(ctx), r.unlist(ctx, r.spare))
+		return errors.Join(errors.New("the fifth server does not leave"), r.checkTables(ctx, catchUpAtMost), r.unlist(ctx, r.spare))
 	}
 	r.spare.Kill()
 	return nil
@@ -97,7 +97,7 @@ func (r *round) obey(ctx context.Context) {
 	}
 	if r.servers(doubted) != nil {
 		// A comparison by failoverd would hide that it had failed to doubt a server.
-		r.notef("compared before verify: %v", r.checkTables(ctx))
+		r.notef("compared before verify: %v", r.checkTables(ctx, obeyEvery))
 		_ = r.verify(ctx, nil)
 		r.look(ctx)
 	}

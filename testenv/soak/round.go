@@ -16,6 +16,7 @@ import (
 const (
 	stepAtMost    = 2 * time.Minute
 	rescueAtMost  = time.Minute
+	catchUpAtMost = time.Minute
 	recoverAtMost = 3 * time.Minute
 )
 
@@ -89,7 +90,7 @@ func (r *round) finish(ctx context.Context) {
 	r.notef("MEND")
 	if err := r.recover(ctx); err != nil {
 		r.findf("the chain is not healthy %s after the mending began: %v", recoverAtMost, err)
-	} else if err := errors.Join(testenv.Poll(ctx, rescueAtMost, r.checkLedger), r.checkTables(ctx)); err != nil {
+	} else if err := errors.Join(testenv.Poll(ctx, rescueAtMost, r.checkLedger), r.checkTables(ctx, catchUpAtMost)); err != nil {
 		r.findf("status says healthy, but the data cannot be compared: %v", err)
 	}
 	writes, said := r.load.since(r.began), r.said()
