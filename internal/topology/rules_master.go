@@ -82,7 +82,7 @@ func (p *Assessment) cutOff() (bool, string) {
 	if len(lost) < max(p.Chain.RevokeNeeded(), 1) {
 		return false, how
 	}
-	return true, fmt.Sprintf("its ackers {%s} lost it too, so it commits nothing", join(lost))
+	return true, fmt.Sprintf("its ackers {%s} lost it too", join(lost))
 }
 
 // deadNoReplicas is death when no direct replica is left to ask.
