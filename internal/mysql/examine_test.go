@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -148,9 +147,10 @@ func TestDoctorNamesOutsidersDoubtWeakLinksAndPreparedXA(t *testing.T) {
 	chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(), Ackers: []string{"b"},
 		Servers: []topology.Server{seated(a, topology.Master), seated(b, topology.Candidate), seated(c, topology.Slave)}}
 	chain.Servers[1].Suspect = &topology.Suspicion{Requirement: "filters", Why: "it replicated with a filter"}
-	asRoot(t, a.mysqld, "XA START 'x'", "INSERT INTO shop.facts VALUES ('xa')", "XA END 'x'", "XA PREPARE 'x'")
 	asRoot(t, b.mysqld, stopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1", startReceiverSQL)
 	asRoot(t, c.mysqld, stopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0", startReceiverSQL)
+	// Only now: an applier stops with error 1399 when its receiver is restarted in the middle of an XA transaction.
+	asRoot(t, a.mysqld, "XA START 'x'", "INSERT INTO shop.facts VALUES ('xa')", "XA END 'x'", "XA PREPARE 'x'")
 	findings := ExamineChain(ctx, chain, credentials)
 	assert.Subset(t, bad(findings), []string{"a prepared-xa warn", "b complete-data fail", "b acker-zone warn", "c link-tls warn"})
 	assert.Contains(t, finding(t, findings, "c", "complete-data").Why, "may not be: master")
@@ -166,7 +166,10 @@ func TestDoctorNamesOutsidersDoubtWeakLinksAndPreparedXA(t *testing.T) {
 	require.NoError(t, a.server.SetSourceSemiSync(ctx, 0))
 	require.NoError(t, a.server.Follow(ctx, b.Place(), topology.LinkTLS{}))
 	asRoot(t, b.mysqld, "XA COMMIT 'x'")
-	require.Eventually(t, func() bool { return a.Visible("xa") && c.Visible("xa") }, time.Minute, 20*time.Millisecond)
+	for _, n := range []*realNode{a, c} {
+		facts := awaitFacts(t, n.server, n.mysqld.Name, func(f topology.Facts) bool { return f.Executed.Count() == 2 || f.Link.SQLError != "" })
+		assert.True(t, n.Visible("xa"), "%s: %s", n.mysqld.Name, facts.Link.SQLError)
+	}
 }
 
 func TestDiscoverWalksTheWholeChainFromAnyServer(t *testing.T) {
