@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"errors"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // reserveRetry is the time between two logins at a server whose connections are used up.
@@ -22,8 +24,8 @@ func sessionOf(ctx context.Context, pools ...func() *sql.DB) (*sql.Conn, error) 
 			switch {
 			case connectionsUsedUp(err):
 				full = err
-			case err != nil && full != nil && ctx.Err() != nil:
-				return nil, full // the server did answer
+			case full != nil && contactOf(err) == topology.Silent:
+				return nil, full // time ran out during a repetition: the server did answer
 			default:
 				return conn, err
 			}
