@@ -597,4 +597,4 @@ var All = slices.Concat([]Mutant{
 			"|| chain.IsAcker(name) || (inChain &&",
 			"|| (inChain &&"}},
 		Kill: []string{"./internal/promote", "-run", "^TestALostMasterMayAcknowledgeForItsOldSource$"}},
-}, rewound, proved)
+}, rewound, guarded, proved, controlled, inventoried, compared, adapted)

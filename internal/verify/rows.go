@@ -56,7 +56,8 @@ func (c *Comparison) readRows(ctx context.Context, r *Replica, t Table, ch chunk
 	limit := ch.limit + largestChunk // rows may have been inserted since
 	began := time.Now()
 	master, err := c.Master.Rows(ctx, t, ch.Range, limit)
-	defer c.throttle(ctx, time.Since(began))
+	took := time.Since(began)
+	defer c.throttle(ctx, took)
 	if err = cmp.Or(err, c.catchUp(ctx, r)); err != nil {
 		return nil, err
 	}
