@@ -1,0 +1,66 @@
+package protected
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+// The sessions that the accounts have stay, so nothing fails before a failover needs a new one.
+func TestAStalePasswordIsReportedBeforeAFailoverNeedsIt(t *testing.T) {
+	accounts := map[string]testenv.Account{"control": testenv.Accounts.Control, "replication": testenv.Accounts.Replication}
+	for name, account := range accounts {
+		t.Run(name, func(t *testing.T) {
+			if account != testenv.Accounts.Control {
+				onRequest(t)
+			}
+			d := shared(t)
+
+			d.sql(d.master, setPassword(account, "another"))
+
+			d.await("a failover is said to be impossible", func(p api.Product) bool { return !p.Protected && p.NoFailover != "" })
+			d.statusPrints(name + " account")
+			d.sql(d.master, setPassword(account, account.Password))
+			d.recovers()
+		})
+	}
+}
+
+func TestThePasswordsAreChangedUnderWrites(t *testing.T) {
+	onRequest(t)
+	d := own(t, 3, stage.Options{})
+	accounts := map[string]testenv.Account{
+		"probe": testenv.Accounts.Probe, "control": testenv.Accounts.Control, "replication": testenv.Accounts.Replication,
+	}
+	for name, account := range accounts {
+		d.sql(d.master, setPassword(account, "new-"+name)+" RETAIN CURRENT PASSWORD")
+		require.NoError(t, os.WriteFile(filepath.Join(d.Dir, name+".secret"), []byte("new-"+name), 0o600))
+	}
+	d.recovers()
+	d.restartWatchers()
+	for _, account := range accounts {
+		d.sql(d.master, "ALTER USER "+account.User+" DISCARD OLD PASSWORD")
+	}
+	d.recovers()
+
+	for _, source := range []*testenv.Server{d.candidate, d.master} {
+		d.do(func(ctx context.Context) error { return source.KillSessions(ctx, testenv.Accounts.Replication.User) })
+	}
+
+	d.recovers()
+	for _, s := range []*testenv.Server{d.candidate, d.slave} {
+		d.awaitValue(s, "SELECT User_password FROM mysql.slave_master_info", "new-replication")
+	}
+}
+
+func setPassword(account testenv.Account, password string) string {
+	return fmt.Sprintf("ALTER USER %s IDENTIFIED BY '%s'", account.User, password)
+}

@@ -1,0 +1,91 @@
+package protected
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+const ofLink = " FROM performance_schema.replication_connection_configuration"
+
+// A master has no link in which settings could stay. One that never had a link encrypts like the others, without their files.
+func TestLinksKeepTLSOverSwitchovers(t *testing.T) {
+	d := own(t, 2, stage.Options{})
+	ca := d.certifyServers()
+	d.whileStopped(d.candidate, "IO_THREAD",
+		"CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1, SOURCE_SSL_VERIFY_SERVER_CERT = 1, SOURCE_SSL_CA = '"+ca+"'")
+	d.writesFlowFor(2 * time.Second)
+
+	d.switchOver()
+	assert.Equal(t, "YES", d.value(d.master, "SELECT SSL_ALLOWED"+ofLink))
+
+	d.switchOver()
+	assert.Equal(t, "YES "+ca, d.value(d.candidate, "SELECT CONCAT(SSL_VERIFY_SERVER_CERTIFICATE, ' ', SSL_CA_FILE)"+ofLink))
+	d.recovers()
+}
+
+func TestLinksGetTheConfiguredTLS(t *testing.T) {
+	onRequest(t)
+	d := own(t, 3, stage.Options{})
+	setting := fmt.Appendf(nil, "mysql:\n  replicationTLS: true\n  ca: %s\n", d.certifyServers())
+	replicas := []*testenv.Server{d.candidate, d.slave}
+	for _, s := range replicas {
+		d.whileStopped(s, "IO_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0")
+	}
+
+	for _, w := range d.Watchers {
+		path := filepath.Join(d.Dir, w.Name+".yaml")
+		config, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, bytes.Replace(config, []byte("mysql:\n"), setting, 1), 0o600))
+	}
+	d.restartWatchers()
+
+	for _, s := range replicas {
+		d.awaitValue(s, "SELECT SSL_ALLOWED"+ofLink, "YES")
+	}
+	d.recovers()
+}
+
+func TestModeAutoLeavesReplicationWithoutSemiSyncPluginsRunning(t *testing.T) {
+	d := own(t, 2, stage.Options{Observe: true})
+	d.sql(d.master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF")
+	d.whileStopped(d.candidate, "IO_THREAD", "SET GLOBAL rpl_semi_sync_replica_enabled = OFF")
+	d.awaitValue(d.master, "SELECT VARIABLE_VALUE FROM performance_schema.global_status "+
+		"WHERE VARIABLE_NAME = 'Rpl_semi_sync_source_clients'", "0")
+	for _, s := range d.Chain.Servers {
+		d.sql(s, "SET GLOBAL super_read_only = OFF", "UNINSTALL PLUGIN rpl_semi_sync_replica", "UNINSTALL PLUGIN rpl_semi_sync_source",
+			"SET GLOBAL super_read_only = @@read_only")
+	}
+
+	out, _ := d.try("mode", d.Product, "auto", "--yes") // a refusal is right too
+	t.Log(out)
+
+	d.writesFlowFor(3 * time.Second)
+	d.getsAllWrites(d.candidate)
+	d.await("the product is not protected", unprotected)
+}
+
+// certifyServers gives each server a certificate for its address, and returns the authority's file.
+func (d *deployment) certifyServers() (ca string) {
+	d.t.Helper()
+	ca, caKey := filepath.Join(d.Dir, "mysql-ca.pem"), filepath.Join(d.Dir, "mysql-ca.key")
+	require.NoError(d.t, pki.CreateCA(ca, caKey))
+	for _, s := range d.Chain.Servers {
+		cert, key := filepath.Join(s.Dir, "tls.pem"), filepath.Join(s.Dir, "tls.key")
+		// A watcher's certificate is the kind that a server can show.
+		require.NoError(d.t, pki.Issue(ca, caKey, cert, key, pki.Request{Name: s.Name, Role: pki.RoleWatcher, Hosts: []string{s.Host}}))
+		d.sql(s, fmt.Sprintf("SET GLOBAL ssl_ca = '%s', ssl_cert = '%s', ssl_key = '%s'", ca, cert, key), "ALTER INSTANCE RELOAD TLS")
+	}
+	return ca
+}

@@ -1,0 +1,109 @@
+package protected
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+)
+
+func TestAnUnknownAckerMeansUnprotectedUntilTheGivenCommandIsRun(t *testing.T) {
+	d := shared(t)
+	outsider := d.outsideReplica(d.master, true)
+
+	d.await("the product is not protected", unprotected)
+	status := d.statusPrints(string(topology.RuleUnknownAcker))
+
+	assert.Contains(t, status, outsider.Host)
+	remedy := regexp.MustCompile(`SET PERSIST [^.]+`).FindString(status)
+	require.NotEmpty(t, remedy)
+	d.sql(outsider, strings.Split(remedy, "; ")...)
+	d.await("the chain is healthy", healthy)
+	d.recovers()
+}
+
+func TestAMasterCutOffWithAnUnknownAckerLosesNothing(t *testing.T) {
+	onRequest(t)
+	d := shared(t)
+	outsider := d.outsideReplica(d.master, true)
+	d.writesFlowFor(5 * time.Second)
+
+	d.isolate(d.master, outsider.Name)
+
+	d.await("failoverd has decided", d.decided)
+	d.writesFlow()
+	d.nothingIsLost()
+	d.statusPrints(outsider.Host)
+	require.NoError(t, d.Chain.HealAll())
+	d.await("the master answers again", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleUnknownAcker })
+	d.recovers()
+}
+
+// It may hold a commit that the chain takes back, and its GTIDs will not show that. Its owner has to be told.
+func TestAnOutsideReplicaIsNamedBeforeAndAfterAFailover(t *testing.T) {
+	d := shared(t)
+	outsider := d.outsideReplica(d.master, false)
+	d.statusPrints(outsider.Host)
+	d.await("the chain is healthy all the same", healthy)
+
+	d.master.Kill()
+	d.failsOver()
+
+	history, err := d.try("history", d.Product, "-n", "10")
+	require.NoError(t, err)
+	assert.Contains(t, history, outsider.Host)
+	d.recovers()
+}
+
+func TestAnOutsideChannelAtTheMasterRefusesASwitchover(t *testing.T) {
+	for name, channel := range map[string]string{"named": "feed", "unnamed": ""} {
+		t.Run(name, func(t *testing.T) {
+			if channel == "" {
+				onRequest(t)
+			}
+			d := shared(t)
+			source, account, forChannel := d.spare(), testenv.Accounts.Replication, " FOR CHANNEL '"+channel+"'"
+			d.sql(source, "SET GLOBAL read_only = OFF", "CREATE DATABASE "+name, "CREATE TABLE "+name+".t (id SERIAL)")
+			d.sql(d.master, fmt.Sprintf("CHANGE REPLICATION SOURCE TO SOURCE_HOST = '%s', SOURCE_PORT = %d, SOURCE_USER = '%s', "+
+				"SOURCE_PASSWORD = '%s', SOURCE_AUTO_POSITION = 1, GET_SOURCE_PUBLIC_KEY = 1%s",
+				source.Host, source.Port, account.User, account.Password, forChannel), "START REPLICA"+forChannel)
+			d.awaitValue(d.slave, "SELECT COUNT(*) FROM "+name+".t", "0")
+
+			d.refuses("channel", "switchover", d.Product, "--yes")
+
+			d.statusPrints("channel")
+			d.sql(source, "INSERT INTO "+name+".t VALUES ()")
+			d.awaitValue(d.slave, "SELECT COUNT(*) FROM "+name+".t", "1")
+			d.sql(d.master, "STOP REPLICA"+forChannel, "RESET REPLICA ALL"+forChannel, "DROP DATABASE "+name)
+			d.recovers()
+		})
+	}
+}
+
+// spare starts the server that is in no inventory, empty.
+func (d *deployment) spare() *testenv.Server {
+	d.t.Helper()
+	s := d.Chain.At(testenv.Spare)
+	d.do(s.Renew)
+	return s
+}
+
+// outsideReplica receives from now on and applies nothing. That is enough to acknowledge.
+func (d *deployment) outsideReplica(source *testenv.Server, acks bool) *testenv.Server {
+	d.t.Helper()
+	s := d.spare()
+	d.sql(s, "SET GLOBAL gtid_purged = '"+d.value(source, "SELECT @@gtid_executed")+"'")
+	d.do(func(ctx context.Context) error { return s.Follow(ctx, source, acks) })
+	d.sql(s, "STOP REPLICA SQL_THREAD")
+	d.awaitValue(s, receiverState, "ON")
+	return s
+}

@@ -1,0 +1,59 @@
+package protected
+
+import (
+	"crypto/rand"
+	"database/sql"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+// Replication would skip what carries the server's own id. The chain is new, so that no binary log was purged yet.
+func TestAnEmptiedFormerMasterIsCloned(t *testing.T) {
+	d := own(t, 3, stage.Options{})
+	d.switchOver()
+	d.await("the chain is healthy", healthy)
+
+	d.do(d.master.Renew)
+
+	d.recovers()
+	assert.NotEmpty(t, d.value(d.master, lastClone))
+}
+
+func TestTheOnlyReplicaIsClonedWhileCommitsWaitForIt(t *testing.T) {
+	d := own(t, 2, stage.Options{})
+	d.sql(d.master, "FLUSH LOCAL BINARY LOGS")
+	d.writesFlow()
+	d.sql(d.master, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
+	d.candidate.Kill()
+	d.awaitValue(d.master, commitWaits, "1")
+
+	d.do(d.candidate.Renew)
+
+	d.recovers()
+}
+
+func TestAPreparedXATransactionDoesNotBlockARebuild(t *testing.T) {
+	d := shared(t)
+	clone := d.value(d.master, lastClone)
+	resume := d.load.hold() // else the XA PREPARE queues behind another commit
+	defer resume()
+	d.isolate(d.master)
+	var client sync.WaitGroup
+	t.Cleanup(client.Wait)
+	client.Go(func() {
+		assert.Error(t, session(t.Context(), d.master, "XA START 'it''s'", insertSQL(rand.Text()), "XA END 'it''s'", "XA PREPARE 'it''s'"))
+	})
+	d.awaitValue(d.master, commitWaits, "1")
+
+	d.master.Kill()
+	resume()
+	d.failsOver()
+
+	d.recovers()
+	assert.NotEqual(t, clone, d.value(d.master, lastClone))
+	assert.ErrorIs(t, d.master.DB().QueryRowContext(t.Context(), "XA RECOVER").Scan(), sql.ErrNoRows)
+}

@@ -1,0 +1,125 @@
+package protected
+
+import (
+	"errors"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+func TestWritesGoOnWhenWaitingCommitsHoldAllConnections(t *testing.T) {
+	d := shared(t)
+	const connections, tooManyConnections = 40, 1040
+	before := d.value(d.master, "SELECT @@max_connections")
+	d.sql(d.master, "SET GLOBAL max_connections = "+strconv.Itoa(connections))
+	// The servers that could take over are kept away until the connections are used up, however slow the clients are.
+	for _, s := range []*testenv.Server{d.slave, d.dump} {
+		require.NoError(t, d.Chain.Cut(d.master.Name, s.Name))
+	}
+	d.isolate(d.candidate)
+	var clients sync.WaitGroup
+	t.Cleanup(clients.Wait)
+	var full atomic.Bool
+	for range connections {
+		clients.Go(func() {
+			// Each stays until it gets its turn, and so takes any connection that becomes free.
+			for errors.Is(d.load.insert(t.Context(), d.master), &mysql.MySQLError{Number: tooManyConnections}) {
+				full.Store(true)
+				_ = testenv.Pause(t.Context(), 50*time.Millisecond) // the next insert fails alike
+			}
+		})
+	}
+	require.Eventually(t, full.Load, *patience, 10*time.Millisecond)
+	for _, s := range []*testenv.Server{d.slave, d.dump} {
+		require.NoError(t, d.Chain.Heal(d.master.Name, s.Name))
+	}
+
+	d.writes(connections + 5)
+
+	d.nothingIsLost()
+	d.sql(d.master, "SET GLOBAL max_connections = "+before)
+	d.recovers()
+}
+
+func TestAMasterThatOnlyANonAckerHearsIsFailedOver(t *testing.T) {
+	d := shared(t)
+	// A leader that reaches the master could make the dump slave acknowledge instead.
+	near := d.Watchers[0]
+	if d.Leader(t.Context()) == near {
+		near = d.Watchers[1]
+	}
+
+	d.isolate(d.master, d.dump.Name, near.Name)
+
+	d.failsOver()
+	d.nothingIsLost()
+	d.recovers()
+}
+
+func TestStatusNamesWaitingCommitsAndACommandThatWorks(t *testing.T) {
+	t.Run("failoverd only observes", func(t *testing.T) {
+		d := shared(t)
+		d.run("mode", d.Product, "observe", "--yes")
+		d.isolate(d.candidate)
+
+		d.obey()
+
+		d.recovers()
+	})
+	t.Run("no replica reaches the master", func(t *testing.T) {
+		onRequest(t)
+		d := shared(t)
+		require.NoError(t, d.Chain.Isolate(d.master.Name, nil))
+
+		d.obey()
+
+		d.recovers()
+	})
+	t.Run("no replica is left", func(t *testing.T) {
+		onRequest(t)
+		d := own(t, 2, stage.Options{})
+		d.candidate.Kill()
+
+		d.obey()
+
+		d.do(d.candidate.Start)
+		d.run("mode", d.Product, "auto", "--yes")
+		d.recovers()
+	})
+}
+
+// advice finds the commands in a verdict: the program's, and statements for a server.
+var advice = regexp.MustCompile(`"failoverd ([^"]+)"|(SET GLOBAL \w+ = \w+) at (\w+)`)
+
+// obey waits for a verdict that pages, and runs its commands as they are written. Writes must then go on.
+func (d *deployment) obey() {
+	d.t.Helper()
+	verdict := d.await("status says that commits wait", func(p api.Product) bool {
+		return p.Verdict.Rule == topology.RuleWritesStalled || p.Verdict.Rule == topology.RuleCommitsStalled
+	}).Verdict
+	require.Equal(d.t, topology.Critical, verdict.Row().Severity)
+	commands := advice.FindAllStringSubmatch(verdict.Why, -1)
+	require.NotEmpty(d.t, commands, verdict.Why)
+	d.statusPrints(commands[0][0])
+	for _, found := range commands {
+		if command, statement, server := found[1], found[2], found[3]; command != "" {
+			d.run(append(strings.Fields(command), "--yes")...)
+		} else {
+			d.sql(d.Chain.Server(server), statement)
+		}
+	}
+	d.writesFlow()
+	d.nothingIsLost()
+}
