@@ -146,6 +146,8 @@ var changedCases = []struct {
 		together(promotes("c", PromoteNever), slaveDirect, missed("bd", Refused, 3*time.Second))},
 	{"the slave inherits the doubt", RuleMasterDeadNoTarget, "a", together(filterAt("b"), masterKilled)},
 	{"a refused password", RuleReplicaAstray, "d", at("d", func(f *Facts) { f.Link.Drift = "its password is refused" })},
+	{"the acker's link first", RuleReplicaAstray, "d",
+		together(at("cd", func(f *Facts) { f.Link.Drift, f.ReplicaSemiSync = "1045", true }), func(c *Case) { c.Chain.Ackers = []string{"b", "d"} })},
 	{"one watcher cannot log in", RuleAccountRefused, "b", func(c *Case) {
 		c.Views[2].Sightings["b"] = Sighting{Contact: Answered, FactsAge: Duration(time.Second), Facts: &Facts{Denied: Denials{Control: "1045"}}}
 	}},

@@ -77,7 +77,8 @@ func serverReturned(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-func replicaAstray(p *Assessment) (found, bool) {
+// replicaAstray names an acker before any other replica: commits may wait for it.
+func replicaAstray(p *Assessment) (first found, ok bool) {
 	if p.masterFacts() == nil {
 		return found{}, false
 	}
@@ -90,11 +91,11 @@ func replicaAstray(p *Assessment) (found, bool) {
 			continue
 		}
 		source := p.SourceFor(s.Name)
-		if why := astray(seen.facts, source, p.Offers(s.Name, source.Name)); why != "" {
-			return found{server: s.Name, why: s.Name + " " + why}, true
+		if why := astray(seen.facts, source, p.Offers(s.Name, source.Name)); why != "" && (!ok || p.Chain.IsAcker(s.Name) && !p.Chain.IsAcker(first.server)) {
+			first, ok = found{server: s.Name, why: s.Name + " " + why}, true
 		}
 	}
-	return found{}, false
+	return first, ok
 }
 
 // SourceFor is the server that the named one should replicate from now: the
