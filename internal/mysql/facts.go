@@ -153,7 +153,8 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	link.SQLError, link.Torn = replicationError(applierError, r.text()), slices.Contains(unreadable, applierError)
 	f.HangingCommits, f.LoginsHeldBy, f.WritesHeldBy = int(r.integer()), r.text(), r.text()
 	link.Delay = topology.Duration(time.Duration(r.integer()) * time.Second)
-	link.Behind = topology.Duration(time.Duration(max(r.integer(), 0)) * time.Microsecond)
+	behind := r.number() // NULL while no transaction is being applied
+	link.Behind, link.Idle = topology.Duration(time.Duration(max(behind.Float64, 0))*time.Microsecond), link.IO == topology.Off && !behind.Valid
 	if f.Clone, err = cloneOf(r.bytes(), f.Executed); err != nil {
 		return err
 	}

@@ -93,7 +93,8 @@ func drained(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return drainNow(ctx, server, drainPatience)
+	note, err := drainNow(ctx, server, drainPatience)
+	return note, dropPassedOver(ctx, s, server, err)
 }
 
 // drain executes all that the relay log holds. It never stops the SQL thread:

@@ -89,10 +89,12 @@ func endLink(ctx context.Context, s stepContext, server Server, facts topology.F
 	if err := server.StopReceiver(ctx); err != nil {
 		return "", err
 	}
+	draining := drain
 	if facts.Link.Delay > 0 || s.chain.IsAcker(s.step.Server) {
-		return drainNow(ctx, server, drainPatience)
+		draining = drainNow
 	}
-	return drain(ctx, server, drainPatience)
+	note, err := draining(ctx, server, drainPatience)
+	return note, dropPassedOver(ctx, s, server, err)
 }
 
 // follow sets a link right that already has the right source.

@@ -46,6 +46,33 @@ func fetchAgain(ctx context.Context, s stepContext, server Server) (string, erro
 	return fmt.Sprintf("its relay log could not be read: %s sends %d transactions again", s.step.Source, pending.Count()), err
 }
 
+// dropPassedOver follows a drain. An applier passes over what carries its own server_id, and then rests with transactions
+// that it will never execute. Such a relay log is discarded while others hold its content. The step fails all the same,
+// so that the rules see whether the server is left with a gap.
+func dropPassedOver(ctx context.Context, s stepContext, server Server, failure error) error {
+	if !errors.Is(failure, ErrNotYet) || s.plan.Kind.Promotes() {
+		return failure
+	}
+	var executed topology.GTIDSet
+	for look := range applyingLooks {
+		facts, err := server.Look(ctx)
+		if err != nil || facts.Link == nil || facts.Link.SQL != topology.On || !facts.Link.Idle || facts.Link.Delay > 0 ||
+			look > 0 && !facts.Executed.Equal(executed) || s.Pause(ctx, applyingEvery) != nil {
+			return failure
+		}
+		executed = facts.Executed
+	}
+	_, master, err := s.named(s.chain.Master())
+	if err != nil {
+		return err
+	}
+	pending, err := elsewhere(ctx, s, server, master)
+	if err != nil {
+		return errors.Join(failure, err)
+	}
+	return cmp.Or(server.DropRelayLog(ctx), fmt.Errorf("its applier had passed over %s, so its relay log was discarded", pending))
+}
+
 // elsewhere returns what the server received and has not executed, or an error unless the
 // master and one more server hold it too; in a chain of two the master. They are given a
 // moment for what is on its way.

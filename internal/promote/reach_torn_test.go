@@ -73,3 +73,17 @@ func TestARelayLogThatCannotBeReadGoesOnlyWhileItIsElsewhere(t *testing.T) {
 		})
 	}
 }
+
+func TestARelayLogThatWasPassedOverGoesOnlyWhileItIsElsewhere(t *testing.T) {
+	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9)
+	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}
+	dropped := func(idle bool, atMaster topology.GTIDSet) bool {
+		b := &torn{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Idle: idle, Received: set}}}
+		world := fleet{servers: map[string]*torn{"a": {facts: topology.Facts{Executed: atMaster}}, "b": b}}
+		assert.Error(t, dropPassedOver(t.Context(), stepContext{World: world, chain: chain, step: Step{Server: "b"}}, b, ErrNotYet))
+		return b.facts.Link == nil
+	}
+	assert.True(t, dropped(true, set))
+	assert.False(t, dropped(false, set), "it is at work")
+	assert.False(t, dropped(true, topology.GTIDSet{}), "it is the only copy")
+}

@@ -151,7 +151,7 @@ func (s subject) lostData() string {
 		return ""
 	case chain.Emptied(*s.server, *s.facts):
 		return "it was started on an empty data directory"
-	case s.server.Standing != In || s.facts.Link == nil:
+	case s.server.Standing != In:
 		return ""
 	}
 	if gaps := chain.gaps(s.facts.Held()); !gaps.Empty() {

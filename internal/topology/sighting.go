@@ -235,6 +235,8 @@ type Link struct {
 	// that was received, both by the clock of the server that committed them.
 	Behind Duration `json:"behind,omitempty"`
 	TLS    LinkTLS  `json:"tls,omitzero"`
+	// Idle says that the receiver is stopped and the applier works at no transaction.
+	Idle bool `json:"idle,omitempty"`
 	// Drift says how the link differs from the configuration, such as "its password is refused"; empty when it does not.
 	// StartReceiver corrects it while the applier runs.
 	Drift string `json:"drift,omitempty"`
