@@ -138,3 +138,15 @@ func (u unsaved) Save(context.Context, string, topology.Server, topology.GTIDSet
 }
 
 func (c *copied) AwaitStatements(context.Context) error { return nil }
+
+func TestWhatARewindCutOffIsNotSavedAgain(t *testing.T) {
+	const uuid = "0a000000-0000-4000-8000-00000000000a"
+	cut := topology.GTIDSpan(uuid, 1, 2)
+	chain := topology.Chain{Servers: []topology.Server{{Name: "b", Seat: topology.Master}, {Name: "a", Standing: topology.Quarantined}}}
+	w := unsaved{lookedAt{servers: map[string]looked{"b": {}, "a": {facts: topology.Facts{UUID: uuid, Executed: cut, Purged: cut}}}}, cut}
+	_, err := Reach(t.Context(), w, chain, Plan{Kind: Rebuild}, Step{Goal: Saved, Server: "a"})
+	require.Error(t, err)
+	chain.Retired = cut
+	_, err = Reach(t.Context(), w, chain, Plan{Kind: Rebuild}, Step{Goal: Saved, Server: "a"})
+	assert.NoError(t, err)
+}

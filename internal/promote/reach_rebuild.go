@@ -56,8 +56,11 @@ func saved(ctx context.Context, s stepContext) (string, error) {
 	}
 	where, err := s.Save(ctx, s.chain.Product, info, errant)
 	var unsaved *topology.Unsaved
-	if errors.As(err, &unsaved) && s.plan.Loss != nil && s.plan.Loss.Known.Contains(unsaved.Set) {
-		err = nil // a person was told, and agreed
+	if errors.As(err, &unsaved) {
+		// What a rewind cut off the binary log was saved before. Of the rest a person was told, and agreed.
+		if lost := unsaved.Set.Minus(s.chain.TakenBack(facts)); lost.Empty() || s.plan.Loss != nil && s.plan.Loss.Known.Contains(lost) {
+			err = nil
+		}
 	}
 	if err != nil {
 		return "", fmt.Errorf("saving %d errant transactions %s: %w", errant.Count(), errant, err)

@@ -10,7 +10,7 @@ import (
 // new looks.
 func (p *Assessment) Replacement(target, source string) Replacement {
 	r := Replacement{Chain: p.Chain, Target: target, Source: source, Facts: p.allFacts(), Lag: AckerBehind}
-	r.Saved = r.errant(target).Minus(r.Facts[target].Purged).Union(p.Chain.Retired) // what can be saved, and what was
+	r.Saved = r.errant(target).Minus(r.Facts[target].Purged).Union(p.Chain.TakenBack(r.Facts[target])) // what can be, and what was
 	return r
 }
 
