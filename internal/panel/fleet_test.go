@@ -54,8 +54,11 @@ func TestManyProductsTakeNoMoreTimeEach(t *testing.T) {
 		best := time.Hour
 		for range 5 { // others use the machine too
 			began := time.Now()
-			page := w.page("/")
-			best = min(best, time.Since(began))
+			page, times := "", 200/products // equally long runs, or only the short one would escape the machine's other work
+			for range times {
+				page = w.page("/")
+			}
+			best = min(best, time.Since(began)/time.Duration(times))
 			require.Contains(t, words(page), fmt.Sprint(products, " healthy"))
 		}
 		return best
