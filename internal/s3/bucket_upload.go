@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -175,7 +176,25 @@ func (u *bucketUpload) Commit(ctx context.Context, cond object.Condition) error 
 	if err := u.wait(); err != nil {
 		return err
 	}
-	return u.b.again(ctx, func() error { return u.complete(ctx, cond) })
+	if err := u.b.again(ctx, func() error { return u.complete(ctx, cond) }); err != nil {
+		return err
+	}
+	return u.b.again(ctx, func() error { return u.confirm(ctx) })
+}
+
+// confirm looks for the object. A store that was killed while it joined the parts may answer the repeated request with
+// success, and have none.
+func (u *bucketUpload) confirm(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, u.b.patience(0))
+	defer cancel()
+	_, err := u.b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &u.b.name, Key: aws.String(u.b.prefix + u.key)})
+	switch {
+	case errors.As(err, new(*types.NotFound)):
+		return fmt.Errorf("upload %s: the store reported success and does not have the object", u.key)
+	case err != nil:
+		return u.b.failed(ctx, "upload "+u.key, err)
+	}
+	return nil
 }
 
 func (u *bucketUpload) complete(ctx context.Context, cond object.Condition) error {

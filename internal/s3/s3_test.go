@@ -365,3 +365,19 @@ func TestABodyThatBreaksOffIsReadAgain(t *testing.T) {
 	assert.Equal(t, "234", string(body))
 	assert.EqualValues(t, 2, asked.Load())
 }
+
+func TestAnUploadThatTheStoreOnlyClaimsToHaveFails(t *testing.T) {
+	store := serve(t, keys, func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPost && r.URL.Query().Has("uploadId") {
+				fmt.Fprint(w, "<CompleteMultipartUploadResult></CompleteMultipartUploadResult>")
+				return
+			}
+			next.ServeHTTP(w, r)
+		})
+	})
+	u, err := store.Upload(t.Context(), "key")
+	require.NoError(t, err)
+	require.NoError(t, u.Write(t.Context(), make([]byte, 17<<20)))
+	assert.ErrorContains(t, u.Commit(t.Context(), object.Condition{}), "does not have the object")
+}
