@@ -171,16 +171,19 @@ func resumeRepair(c topology.Case, open Progress, failed string) (Course, string
 		return GiveWay, GivesWay + v.Why
 	case open.Plan.Kind == Rebuild && v.Action != topology.Rebuild:
 		// The copy continues at the server by itself. Its plan is made again when nothing else is to be done.
-		return giveWay(c)
+		return giveWay(c, open)
 	}
 	return GoOn, ""
 }
 
 // giveWay: not for a plan that waits for the end of a pause. A person may have asked for the rebuild, and the rules
 // would not plan it again.
-func giveWay(c topology.Case) (Course, string) {
+func giveWay(c topology.Case, open Progress) (Course, string) {
 	p := c.Digest()
 	due := p.Due()
+	if open.Plan.Rule == topology.RuleOperator && !p.CloneBegun(open.Plan.Target) && !p.WritesAtRisk(due) {
+		return GoOn, "" // the request would be forgotten
+	}
 	if due.Action == topology.Reopen && p.AwaitsRebuild() != "" { // an open master would only collect commits that wait
 		return GoOn, ""
 	}

@@ -1,6 +1,7 @@
 package promote
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -109,4 +110,24 @@ func TestARebuildDoesNotGiveWayToWhatWaits(t *testing.T) {
 		course, _ = Resume(c, open, "")
 		assert.Equal(t, paused, course, "%s, paused", name)
 	}
+}
+
+// The rules would not plan it again: the server may still be in rotation, or the policy leaves rebuilds to people.
+func TestARequestedRebuildGivesWayOnlyToARescueUntilItsCloneRuns(t *testing.T) {
+	open := Progress{Plan: Plan{Kind: Rebuild, Rule: topology.RuleOperator, Target: "c", Steps: []Step{{Goal: Cloned, Server: "c"}}, Commit: 1}}
+	course, _ := Resume(cases(t)["ackers-lost/candidate-refused"], open, "")
+	assert.Equal(t, GiveWay, course, "commits wait")
+
+	c := cases(t)["replica-astray/receiver-stopped"]
+	course, _ = Resume(c, open, "")
+	assert.Equal(t, GoOn, course, "before the clone")
+
+	c.Chain.Servers[slices.IndexFunc(c.Chain.Servers, func(s topology.Server) bool { return s.Name == "c" })].CloneMark = "none"
+	for _, v := range c.Views {
+		if facts := v.Sightings["c"].Facts; facts != nil {
+			facts.Clone = &topology.Clone{State: topology.CloneInProgress}
+		}
+	}
+	course, _ = Resume(c, open, "")
+	assert.Equal(t, GiveWay, course, "the clone goes on by itself")
 }

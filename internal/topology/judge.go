@@ -83,6 +83,11 @@ const (
 	Critical                 // writes have stopped or are at risk
 )
 
+// WritesAtRisk says that the verdict's repair cannot wait for another plan: commits wait, or go where they should not.
+func (p *Assessment) WritesAtRisk(v Verdict) bool {
+	return v.Row().Severity == Critical || v.Action == Fence || v.Rule == RuleAckersLost || v.Rule == RuleLoginsBlocked || p.Stalled() > 0
+}
+
 // found is what a rule's condition says when it holds.
 type found struct {
 	server string

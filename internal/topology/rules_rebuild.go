@@ -93,6 +93,15 @@ func (p *Assessment) cloned(name string) bool {
 	return s.facts != nil && s.server.Replaced(*s.facts) && p.errantAt(s).Empty() && p.Chain.GivenAgain(*s.facts).Empty()
 }
 
+// CloneBegun says that the server's rebuild has come so far that the rules finish it without a person.
+func (p *Assessment) CloneBegun(name string) bool {
+	s := p.seen[name]
+	if s == nil || s.server.CloneMark == "" {
+		return false
+	}
+	return !s.up() || s.facts != nil && (s.facts.losesData() || s.server.Replaced(*s.facts))
+}
+
 func serverQuarantined(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		if s.Standing == Quarantined {
