@@ -189,7 +189,7 @@ groups:
 
       - alert: FailoverdRepairUnfinished
         # Each of these takes seconds, a rebuild excepted, or failoverd may not act.
-        expr: failoverd_rule{rule=~"master-moved|fence-unfinished|master-behind-acker|master-closed|master-attached|logins-blocked|server-stray|server-errant|server-left-behind|master-unprotected|server-returned|replica-astray|ackers-astray|publish-behind|events-asleep|gtids-harmless|gtids-reusable|maintenance-over|applier-stopped|candidate-lost|candidate-same-zone"} == 1
+        expr: failoverd_rule{rule=~"master-moved|fence-unfinished|master-behind-acker|master-closed|master-attached|logins-blocked|server-stray|server-errant|server-left-behind|server-relaxed|master-unprotected|server-returned|replica-astray|ackers-astray|publish-behind|events-asleep|gtids-harmless|gtids-reusable|maintenance-over|applier-stopped|candidate-lost|candidate-same-zone"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -222,6 +222,16 @@ groups:
           manual: docs/operations.md#verdicts
           summary: "{{ $labels.product }}: {{ $labels.server }} ({{ $labels.seat }}) is {{ $value }} transactions behind"
           description: A promotion waits until the new master has executed all of them.
+
+      - alert: FailoverdFailoverSlow
+        # For a limit of your own, compare failoverd_failover_estimate_seconds.
+        expr: failoverd_rule{rule=~"failover-slow"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          manual: docs/busy-master.md#how-long-a-failover-would-take
+          summary: "{{ $labels.product }}: a failover would stop writes for long"
+          description: "The candidate has much to execute. failoverd status {{ $labels.product }} says for how long; maxApplyLag limits it."
 
       - alert: FailoverdPlanOpen
         # A rebuild copies all data of a server.

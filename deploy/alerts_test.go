@@ -205,6 +205,8 @@ func TestAlertsFireWhenTheyShould(t *testing.T) {
 			fires: []string{"FailoverdWritesStalled"}},
 		{fact: "data differs", with: map[string]string{`failoverd_server_data_differs{product="shop",server="db3",instance="w1"}`: "1+0x25"},
 			fires: []string{"FailoverdDataDiffers"}},
+		{fact: "the candidate is far behind", with: map[string]string{`failoverd_rule{product="shop",rule="failover-slow",instance="w1"}`: "1+0x25"},
+			fires: []string{"FailoverdFailoverSlow"}},
 		{fact: "the leader is lost", with: map[string]string{`failoverd_leader{job="failoverd",instance="w1"}`: "0+0x25"}, fires: []string{"FailoverdNoLeader"}},
 		{fact: "one watcher is down", with: map[string]string{`up{job="failoverd",instance="w3"}`: "0+0x25"}, fires: []string{"FailoverdWatcherDown"}},
 		{fact: "leaders change all the time", with: map[string]string{`failoverd_term{job="failoverd",instance="w1"}`: "3+1x25"}, fires: []string{"FailoverdLeaderUnsteady"}},

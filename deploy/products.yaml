@@ -15,6 +15,7 @@ products:
     acks: 1                     # each commit waits for one of them
     writeProbe: 1s              # each watcher commits to failoverd.heartbeat
     hangAfter: 10s              # without a commit of that, the master is given up
+    maxApplyLag: 2s             # commits are delayed when the candidate falls further behind
     verifyEvery: 168h           # the data of the servers is compared once a week
     servers:
       - {name: orders-1, host: 10.0.0.41, zone: a, seat: master}

@@ -36,6 +36,12 @@ const (
 	fiThaw   = 0xC0045878
 )
 
+// EXT4_IOC_SHUTDOWN, and its argument with which neither data nor journal is written any more, from linux/ext4.h.
+const (
+	ext4Shutdown   = 0x8004587D
+	ext4NoLogFlush = 2
+)
+
 // DisksWork says whether this machine can make Disks; the error says why not.
 func DisksWork() error {
 	if os.Getuid() != 0 {
@@ -65,13 +71,36 @@ func NewDisk(ctx context.Context, dir string) (*Disk, error) {
 	}
 	for _, command := range [][]string{
 		{"mkfs.ext4", "-q", "-m", "0", "-E", "lazy_itable_init=1,lazy_journal_init=1", "-J", "size=16", d.image},
-		{"mount", "-o", "loop,noatime,nobarrier", d.image, dir},
+		d.mountCommand(),
 	} {
 		if out, err := exec.CommandContext(ctx, command[0], command[1:]...).CombinedOutput(); err != nil {
 			return nil, errors.Join(fmt.Errorf("%s: %w: %s", command[0], err, lastLines(string(out), 2)), os.Remove(d.image))
 		}
 	}
 	return d, os.RemoveAll(filepath.Join(dir, "lost+found"))
+}
+
+func (d *Disk) mountCommand() []string {
+	return []string{"mount", "-o", "loop,noatime,nobarrier", d.image, d.Dir}
+}
+
+// CutPower drops everything that was written and not synced. end is called when nothing can be written any more, and has to
+// end the processes that use the disk. The disk is mounted again afterwards.
+func (d *Disk) CutPower(ctx context.Context, end func()) error {
+	dir, err := os.Open(d.Dir)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(unix.IoctlSetPointerInt(int(dir.Fd()), ext4Shutdown, ext4NoLogFlush), dir.Close())
+	end()
+	if err := errors.Join(err, unmount(d.Dir)); err != nil {
+		return fmt.Errorf("cut the power of %s: %w", d.Dir, err)
+	}
+	command := d.mountCommand()
+	if out, err := exec.CommandContext(ctx, command[0], command[1:]...).CombinedOutput(); err != nil {
+		return fmt.Errorf("mount %s again: %w: %s", d.Dir, err, lastLines(string(out), 2))
+	}
+	return nil
 }
 
 // filler is the file that takes what is left of a full disk.

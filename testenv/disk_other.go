@@ -19,6 +19,9 @@ func DisksWork() error { return errNoDisks }
 // NewDisk fails.
 func NewDisk(context.Context, string) (*Disk, error) { return nil, errNoDisks }
 
+// CutPower fails.
+func (d *Disk) CutPower(context.Context, func()) error { return errNoDisks }
+
 // Fill fails.
 func (d *Disk) Fill() error { return errNoDisks }
 

@@ -108,6 +108,15 @@ func (s *Server) Kill() {
 	}
 }
 
+// CutPower ends the server as the loss of its host's power does: what it had not synced is gone. It needs Options.Disks.
+func (s *Server) CutPower(ctx context.Context) error {
+	if s.Disk == nil {
+		return fmt.Errorf("%s has no disk of its own", s.Name)
+	}
+	_ = s.Freeze() // so that it answers nobody with errors of its disk; it may not run at all
+	return s.Disk.CutPower(ctx, s.Kill)
+}
+
 // Stop shuts the server down cleanly, thawing it first if it is frozen. One that cannot be closed, since commits wait
 // for acknowledgements, is killed: a clean shutdown would acknowledge them.
 func (s *Server) Stop(ctx context.Context) error {
@@ -225,6 +234,11 @@ func (s *Server) prepare(template string) error {
 	}
 	if err := copyTree(template, filepath.Join(s.Dir, "data")); err != nil {
 		return fmt.Errorf("%s: copy template: %w", s.Name, err)
+	}
+	if s.Disk != nil { // a freeze syncs everything: an installation is older than any power loss
+		if err := errors.Join(s.Disk.Freeze(), s.Disk.Thaw()); err != nil {
+			return err
+		}
 	}
 	for name, text := range map[string]string{"my.cnf": s.config.text(), "start.sql": eachStart} {
 		if err := os.WriteFile(filepath.Join(s.Dir, name), []byte(text), 0o644); err != nil {

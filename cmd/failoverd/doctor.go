@@ -132,7 +132,7 @@ func examine(ctx context.Context, addr, path string) ([]api.Finding, error) {
 // printFindings prints the problems and the statements that repair them.
 func (c *cli) printFindings(found []api.Finding, all bool) {
 	for _, f := range found {
-		if f.Level != api.LevelOK || all {
+		if f.Level != api.LevelOK || f.Fix != "" || all {
 			c.printFinding(f)
 		}
 	}
@@ -150,7 +150,9 @@ func (c *cli) printFinding(f api.Finding) {
 	looks := map[string]console.Style{api.LevelError: console.Bad, api.LevelWarn: console.Warn, api.LevelOK: console.Good}
 	fmt.Fprintf(c.out, "%s %s  %s\n", c.paint(looks[f.Level], fmt.Sprintf("%-5s", f.Level)), c.paint(console.Bold, where(f.Product, f.Server)), f.Check)
 	c.say("      ", f.Text)
-	if f.Fix != "" { // never wrapped, for it is to be copied
+	if f.Fix != "" && f.Level == api.LevelOK {
+		c.say("      ", "advice: "+f.Fix)
+	} else if f.Fix != "" { // never wrapped, for it is to be copied
 		fmt.Fprintf(c.out, "      repair: %s\n", f.Fix)
 	}
 }

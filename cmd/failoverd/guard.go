@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -13,7 +14,7 @@ import (
 const guardAnswer = 5 * time.Second
 
 func (c *cli) guardCommand() *cobra.Command {
-	dataDir := ""
+	dataDir, syncEvery := "", time.Duration(0)
 	cmd := &cobra.Command{
 		Use:   "guard",
 		Short: "Beside MySQL: end a master that hangs, or was replaced, when the watchers say so",
@@ -28,18 +29,30 @@ A deadAfter that you set in the inventory wins over that second. The guard does 
 mysqld that is shutting down, or one with tables outside InnoDB. When it does not kill, it
 tells the leader why, and failoverd goes on as without a guard.
 
+The guard also syncs the server's relay log, beside the commits and not before them. A power
+loss at an acker then takes only the last few milliseconds of what it received.
+
 It needs the same certificate as "failoverd rewind", and the right to end mysqld.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if syncEvery < 0 || syncEvery > 0 && syncEvery < time.Millisecond {
+				return usageError(fmt.Errorf("--sync-relay-log %s is neither 0 nor at least 1ms", syncEvery))
+			}
 			client, err := c.client()
 			if err != nil {
 				return err
 			}
 			client.Patience, client.AnswerWithin = 0, guardAnswer
-			rewind.Guard(cmd.Context(), dataDir, client, hclog.New(&hclog.LoggerOptions{Name: "failoverd", Output: c.err}))
+			logger := hclog.New(&hclog.LoggerOptions{Name: "failoverd", Output: c.err})
+			relayLog := &rewind.RelayLogSync{Leader: client, Every: syncEvery}
+			if syncEvery > 0 {
+				go relayLog.Run(cmd.Context(), dataDir, logger) // not waited for: a sync may hang with its disk
+			}
+			rewind.Guard(cmd.Context(), dataDir, relayLog, logger)
 			return nil
 		},
 	}
 	cmd.Flags().StringVar(&dataDir, "datadir", "/var/lib/mysql", "the server's data `directory`")
+	cmd.Flags().DurationVar(&syncEvery, "sync-relay-log", 10*time.Millisecond, "the `interval` between syncs of an acker's relay log, 0 for none")
 	return c.remote(cmd)
 }

@@ -30,7 +30,8 @@ PROT says whether every acknowledged write is on two servers, as recent facts
 prove it. UP counts the servers that answer, LAG is how many transactions (trx) the
 last of them has still to execute, COPY the age of the newest snapshot in an object store where a
 dump service takes them. The verdict is the name of a rule: "failoverd explain
-PRODUCT" shows why it fits.
+PRODUCT" shows why it fits. Below the table stands how long a failover would take
+now, and whether the ackers sync their relay logs.
 
 Of many products, --attention shows those that are not healthy, and --find those
 in whose name, verdict, servers, hosts or zones each of the words is.`,
@@ -128,7 +129,34 @@ func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter,
 	for _, p := range status.Products {
 		c.sayProduct(p, status.Brake)
 	}
+	c.sayPromises(status.Products)
 	return nil
+}
+
+// sayPromises says what "protected" means for each product, in one line for all that are alike.
+func (c *cli) sayPromises(products []api.Product) {
+	for _, promise := range []topology.Promise{topology.InMemory, topology.OnDisk} {
+		var names []string
+		slowest := int64(-1)
+		for _, p := range products {
+			if p.Protected && p.Promise == promise {
+				names = append(names, p.Name)
+				if p.FailoverMs != nil {
+					slowest = max(slowest, *p.FailoverMs)
+				}
+			}
+		}
+		who, text := strings.Join(names, ", "), console.Promise(promise)
+		if len(names) > 3 {
+			who = several(len(names), "product")
+		}
+		if slowest >= 0 && slowest < 1000 {
+			text += "; a failover now would take " + console.Estimate(slowest)
+		}
+		if len(names) > 0 {
+			c.say(who+": ", text)
+		}
+	}
 }
 
 // choose keeps the products that were asked for.
@@ -298,6 +326,12 @@ func (c *cli) sayProduct(p api.Product, brake api.Brake) {
 		c.say(p.Name+": ", text)
 	}
 	c.sayFitness(p)
+	if p.ThrottleMicros > 0 {
+		c.say(p.Name+": ", console.Throttle(p.ThrottleMicros))
+	}
+	if p.FailoverMs != nil && *p.FailoverMs >= 1000 && p.Verdict.Rule != topology.RuleFailoverSlow {
+		c.say(p.Name+": ", "a failover now would stop writes for "+console.Estimate(*p.FailoverMs))
+	}
 	if p.NoFailover != "" && !p.Verdict.Row().AboutMaster {
 		c.say(p.Name+": ", "no failover would be possible now: "+p.NoFailover)
 	}

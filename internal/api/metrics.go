@@ -65,6 +65,9 @@ var (
 	metricVerified     = gauge("verify_result", "1 for the result of the latest verify: equal, differs or unknown.", "product", "result")
 	metricVerifiedAt   = gauge("verify_timestamp_seconds", "When the latest verify ended, in Unix time.", "product")
 	metricPossible     = gauge("failover_possible", "1 when a server could be promoted if the master died now.", "product")
+	metricFailoverTime = gauge("failover_estimate_seconds", "For about how long writes would stop if the master died now.", "product")
+	metricThrottle     = gauge("commit_delay_seconds", "By how much flow control delays the master's commits.", "product")
+	metricSynced       = gauge("relay_log_synced", "1 when every acker has sync_relay_log = 1, 0 when acknowledged writes are in its memory first.", "product")
 	metricOpen         = gauge("open_plan", "1 while a plan of that kind is open.", "product", "kind")
 	metricRule         = gauge("rule", "1 for the rule that fits the chain, 0 for the others.", "product", "rule")
 	metricUp           = gauge("server_up", "1 when some watcher can talk to the server.", "product", "server", "seat")
@@ -141,6 +144,13 @@ func collectProduct(set func(*prometheus.Desc, float64, ...string), p Product) {
 	set(metricProtected, one(p.Protected), p.Name)
 	set(metricPossible, one(p.NoFailover == ""), p.Name)
 	set(metricAcks, float64(p.Acks), p.Name)
+	set(metricThrottle, float64(p.ThrottleMicros)/1e6, p.Name)
+	if p.FailoverMs != nil {
+		set(metricFailoverTime, float64(*p.FailoverMs)/1000, p.Name)
+	}
+	if p.Promise != "" {
+		set(metricSynced, one(p.Promise == topology.OnDisk), p.Name)
+	}
 	if p.Open != nil {
 		set(metricOpen, 1, p.Name, string(p.Open.Plan.Kind))
 	}

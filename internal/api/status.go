@@ -76,6 +76,13 @@ type Product struct {
 	// measured, not configured. ProtectedWhy says what is missing.
 	Protected    bool   `json:"protected"`
 	ProtectedWhy string `json:"protectedWhy,omitempty"`
+	// Promise says where the second copy of an acknowledged write is: "disk" or "memory". It is empty without semi-sync.
+	Promise topology.Promise `json:"promise,omitempty"`
+	// FailoverMs is for about how long writes would stop if mysqld at the master died now, in milliseconds. It is nil when
+	// that is not known, or no failover is possible.
+	FailoverMs *int64 `json:"failoverMs,omitempty"`
+	// ThrottleMicros is by how much failoverd delays the master's commits now, in microseconds.
+	ThrottleMicros int64 `json:"throttleMicros,omitempty"`
 	// WritesStalled says that commits have waited so long for an acknowledgement that a person is paged.
 	WritesStalled bool `json:"writesStalled,omitempty"`
 	// Warnings are about the chain's shape. They change no verdict.
@@ -213,6 +220,13 @@ func productOf(live Live, open *promote.Progress) Product {
 	p.Protected, p.ProtectedWhy = assessment.Protection()
 	p.Warnings = assessment.Warnings()
 	p.NoFailover, p.Versions = assessment.NoFailover(), chain.MixOf(assessment.Versions())
+	p.Promise = assessment.Promise()
+	if took, heir := assessment.FailoverTime(); heir != "" && p.NoFailover == "" {
+		p.FailoverMs = new(took.Std().Milliseconds())
+	}
+	if master, _ := assessment.Facts(chain.Master()); master != nil && assessment.Up(chain.Master()) {
+		p.ThrottleMicros = master.CommitDelay.Throttle().Microseconds()
+	}
 	for _, server := range chain.Servers {
 		p.Servers = append(p.Servers, serverOf(chain, assessment, server))
 	}

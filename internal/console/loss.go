@@ -11,7 +11,7 @@ import (
 
 // Lost has a sentence for each thing that a failover from this server, or a rebuild, may lose.
 func Lost(from string, loss *promote.Loss) []string {
-	if len(loss.Reasons) > 0 { // of a rebuild
+	if len(loss.Reasons) > 0 && from == "" { // of a rebuild
 		return loss.Reasons
 	}
 	out := []string{fmt.Sprintf("no transaction that %s was seen to have committed is missing at the servers that answer", from)}
@@ -26,6 +26,11 @@ func Lost(from string, loss *promote.Loss) []string {
 		absent := strings.Join(loss.Absent, ", ")
 		out = append(out, fmt.Sprintf("what %s acknowledged and no other server received: %s cannot be examined or stopped", absent, absent))
 	}
+	if len(loss.Restarted) > 0 {
+		out = append(out, fmt.Sprintf("the last writes that %s acknowledged: %s restarted and may have lost the end of the relay log",
+			from, strings.Join(loss.Restarted, ", ")))
+	}
+	out = append(out, loss.Reasons...)
 	if loss.SeenAgo > 0 {
 		return append(out, fmt.Sprintf("what %s committed since it was last looked at, %s ago, is not in these numbers", from, loss.SeenAgo.Std().Round(100*time.Millisecond)))
 	}

@@ -37,6 +37,8 @@ var meanings = map[promote.Goal]string{
 	promote.Applying:         "executes what it receives",
 	promote.Reconnected:      "connects to its source again",
 	promote.Killed:           "its guard kills mysqld",
+	promote.Relaxed:          "executes its relay log without a sync for each commit",
+	promote.Durable:          "has everything on disk, and syncs each commit again",
 	promote.Freed:            "clients can log in again",
 }
 

@@ -26,6 +26,8 @@ type GuardReply struct {
 	// End orders the guard to kill mysqld with SIGKILL. Its supervisor starts it again.
 	End bool   `json:"end,omitempty"`
 	Why string `json:"why,omitempty"`
+	// NoAcker says that no acknowledged write depends on the server's relay log.
+	NoAcker bool `json:"noAcker,omitempty"`
 }
 
 const (
@@ -54,7 +56,10 @@ func (s *Service) PollGuard(ctx context.Context, by Caller, ask GuardRequest) (G
 			return GuardReply{}, err
 		}
 	}
-	return s.Guards.poll(ctx, server.Addr(), p.Chain.Policy.Durability == topology.SemiSync, ask), nil
+	reply := s.Guards.poll(ctx, server.Addr(), p.Chain.Policy.Durability == topology.SemiSync, ask)
+	now := s.watcher.State().Products[p.Chain.Product] // the poll may have taken seconds
+	reply.NoAcker = now != nil && !now.Chain.IsAcker(server.Name)
+	return reply, nil
 }
 
 // Guards are the guards of database servers that poll this watcher. They get an order only through Kill.

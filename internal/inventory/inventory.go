@@ -6,6 +6,8 @@
 //	    durability: semi-sync   # or async; this and all others but servers may be left out
 //	    ackers: [candidate]     # the seats that acknowledge commits
 //	    acks: 1                 # so many of them for each
+//	    syncRelayLog: false     # true demands sync_relay_log = 1 of the ackers
+//	    maxApplyLag: 1s         # the master's commits are delayed when the candidate is further behind
 //	    rebuild: auto           # or ask, never: servers whose data must be replaced
 //	    maxLoss: 1m0s           # with async: what a failover may drop without asking
 //	    aloneAfter: 10s         # a chain of two: its master goes on when the other is gone for so long
@@ -49,13 +51,15 @@ type file struct {
 }
 
 type product struct {
-	Durability topology.Durability  `yaml:"durability"`
-	Ackers     []topology.Seat      `yaml:"ackers"`
-	Acks       *int                 `yaml:"acks"` // 0 is given on purpose, and wrong
-	Rebuild    topology.RebuildMode `yaml:"rebuild"`
+	Durability   topology.Durability  `yaml:"durability"`
+	Ackers       []topology.Seat      `yaml:"ackers"`
+	Acks         *int                 `yaml:"acks"` // 0 is given on purpose, and wrong
+	Rebuild      topology.RebuildMode `yaml:"rebuild"`
+	SyncRelayLog bool                 `yaml:"syncRelayLog"`
 	// The durations are read as text: the YAML package loses the place of a
 	// text unmarshaler's error.
 	MaxLoss       string            `yaml:"maxLoss"`
+	MaxApplyLag   string            `yaml:"maxApplyLag"`
 	AloneAfter    string            `yaml:"aloneAfter"`
 	DeadAfter     string            `yaml:"deadAfter"`
 	LinkDeadAfter string            `yaml:"linkDeadAfter"`
@@ -82,6 +86,7 @@ func (p product) chain(name string) (topology.Chain, *misfit) {
 	if p.Acks != nil {
 		chain.Policy.Acks = *p.Acks
 	}
+	chain.Policy.SyncRelayLog = p.SyncRelayLog
 	if p.Rebuild != "" {
 		chain.Policy.Rebuild = p.Rebuild
 	}
@@ -90,6 +95,7 @@ func (p product) chain(name string) (topology.Chain, *misfit) {
 		value      *topology.Duration
 	}{
 		{"maxLoss", p.MaxLoss, &chain.Policy.MaxLoss},
+		{"maxApplyLag", p.MaxApplyLag, &chain.Policy.MaxApplyLag},
 		{"aloneAfter", p.AloneAfter, &chain.Policy.AloneAfter},
 		{"deadAfter", p.DeadAfter, &chain.Policy.DeadAfter},
 		{"linkDeadAfter", p.LinkDeadAfter, &chain.Policy.LinkDeadAfter},

@@ -48,6 +48,9 @@ func printChain(b *strings.Builder, chain topology.Chain) {
 	if p.Acks != 0 && p.Acks != d.Acks {
 		fmt.Fprintf(b, "    acks: %d\n", p.Acks)
 	}
+	if p.SyncRelayLog {
+		b.WriteString("    syncRelayLog: true\n")
+	}
 	if p.Rebuild != "" && p.Rebuild != d.Rebuild {
 		fmt.Fprintf(b, "    rebuild: %s\n", scalar(string(p.Rebuild)))
 	}
@@ -59,6 +62,7 @@ func printChain(b *strings.Builder, chain topology.Chain) {
 		is, usual topology.Duration
 	}{
 		{"maxLoss", p.MaxLoss, d.MaxLoss},
+		{"maxApplyLag", p.MaxApplyLag, d.MaxApplyLag},
 		{"aloneAfter", p.AloneAfter, d.AloneAfter},
 		{"deadAfter", p.DeadAfter, d.DeadAfter},
 		{"linkDeadAfter", p.LinkDeadAfter, d.LinkDeadAfter},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -30,7 +31,12 @@ func (s *State) found(index uint64, c Command) error {
 		if !news {
 			return
 		}
+		if server.Unsynced && server.Process != "" && now.Process != server.Process && p.Chain.IsAcker(server.Name) {
+			s.record(Entry{ID: index, At: c.At, Product: f.Product, What: "acker caught up", Actor: c.Actor, Epoch: f.Epoch, To: server.Name,
+				Why: "it restarted, and has received again what it may have lost of its relay log"})
+		}
 		server.Barred, server.LinkTLS = now.Barred, now.LinkTLS
+		server.Process, server.Unsynced, server.CommitDelay = now.Process, now.Unsynced, now.CommitDelay
 		if server.Suspect == nil && now.Suspect != nil {
 			doubt := *now.Suspect
 			doubt.Since, server.Suspect = c.At, &doubt
@@ -51,8 +57,35 @@ func (p *Product) cloned(name, donor string, at time.Time) {
 	}
 	p.each(func(s *topology.Server) {
 		if s.Name == name {
-			s.Suspect = doubt
+			s.Suspect, s.Relaxed = doubt, ""
 		}
+	})
+}
+
+// relaxing notes which processes a plan lets commit without syncs. An earlier note stays: a restart since then is a doubt.
+func (p *Product) relaxing(plan promote.Plan) {
+	for _, step := range plan.Steps {
+		if step.Goal != promote.Relaxed {
+			continue
+		}
+		p.each(func(s *topology.Server) {
+			if s.Name == step.Server && s.Relaxed == "" {
+				s.Relaxed = step.Process
+			}
+		})
+	}
+}
+
+// durable notes that a server, which is now this process, syncs each commit again.
+func (p *Product) durable(name, process string, at time.Time) {
+	p.each(func(s *topology.Server) {
+		if s.Name != name {
+			return
+		}
+		if doubt := s.RelaxedDoubt(process); doubt != nil && s.Suspect == nil {
+			doubt.Since, s.Suspect = at, doubt
+		}
+		s.Relaxed = ""
 	})
 }
 

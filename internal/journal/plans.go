@@ -44,6 +44,7 @@ func (s *State) accept(c Command) error {
 	plan.ID = s.Plans
 	p.Open = &promote.Progress{Plan: plan}
 	p.OpenedAt = c.At
+	p.relaxing(plan)
 	return nil
 }
 
@@ -100,6 +101,8 @@ func (p *Product) effect(step promote.Step, note promote.Note, at time.Time) {
 		})
 	case promote.Cloned:
 		p.cloned(step.Server, note.Donor, at)
+	case promote.Durable:
+		p.durable(step.Server, note.Process, at)
 	case promote.Detached:
 		if step.Server == p.Chain.Attached {
 			p.Chain.Attached = ""

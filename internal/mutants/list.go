@@ -158,8 +158,8 @@ var All = slices.Concat([]Mutant{
 		Kill: append(Faults("one of two is gone, then the other"), "-policy=two servers, one goes on alone")},
 	{Name: "feed-from-too-few", Breaks: "An acknowledged write may be at any one of N−W+1 ackers: all of them are fed from, or nobody is opened.",
 		Edits: []Edit{{"internal/promote/reach_data.go",
-			"\tif in < s.step.Need {\n",
-			"\tif in < 0 {\n"}},
+			"said...)\n\t\tif in < s.step.Need {\n",
+			"said...)\n\t\tif in < 0 {\n"}},
 		Kill: append(Faults("candidate receives slowly + master killed + server killed in a promotion"), "-policy=acks from candidate or dump slave")},
 	{Name: "no-drain", Breaks: "What the relay log holds is acknowledged too.",
 		Edits: []Edit{{"internal/promote/reach_data.go",
@@ -597,4 +597,4 @@ var All = slices.Concat([]Mutant{
 			"|| chain.IsAcker(name) || (inChain &&",
 			"|| (inChain &&"}},
 		Kill: []string{"./internal/promote", "-run", "^TestALostMasterMayAcknowledgeForItsOldSource$"}},
-}, rewound, guarded, proved, controlled, inventoried, compared, adapted)
+}, rewound, guarded, proved, controlled, inventoried, compared, adapted, busy)

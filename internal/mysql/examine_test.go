@@ -75,10 +75,10 @@ func TestExamineFindsWhatIsBroken(t *testing.T) {
 		}
 	}
 	t.Run("settings", func(t *testing.T) {
-		exec("a", "SET GLOBAL sync_binlog = 0", "SET GLOBAL replica_net_timeout = 60", "SET GLOBAL sync_relay_log = 10000",
+		exec("a", "SET GLOBAL sync_binlog = 0", "SET GLOBAL replica_net_timeout = 60",
 			"SET PERSIST_ONLY super_read_only = OFF", "SET PERSIST_ONLY rpl_semi_sync_replica_enabled = ON")
 		x := Examine(ctx, a, credentials)
-		assert.Equal(t, []string{"a sync-binlog fail", "a sync-relay-log warn", "a boots-closed fail", "a boots-unarmed fail", "a replica-net-timeout warn"}, bad(x.Findings))
+		assert.Equal(t, []string{"a sync-binlog fail", "a boots-closed fail", "a boots-unarmed fail", "a replica-net-timeout warn"}, bad(x.Findings))
 		for _, f := range x.Findings {
 			if f.Level != OK {
 				assert.NotEmpty(t, f.Why, f.Requirement)

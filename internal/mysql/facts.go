@@ -20,11 +20,12 @@ import (
 
 // variables are what Facts.Settings holds: what the requirements look at on every tick.
 var variables = []variable{
+	{name: "binlog_group_commit_sync_no_delay_count"}, {name: "binlog_group_commit_sync_delay"}, // in this order: see commitDelaySQL
 	{name: "binlog_error_action"}, {name: "binlog_format"}, {name: "binlog_row_metadata"}, {name: "clone_valid_donor_list"}, {name: "enforce_gtid_consistency"},
 	{name: "event_scheduler"}, {name: "gtid_mode"}, {name: "innodb_flush_log_at_trx_commit"}, {name: "log_bin", flag: true},
 	{name: "log_replica_updates", flag: true}, {name: "max_connect_errors"}, {name: "performance_schema", flag: true},
 	{name: "relay_log_recovery", flag: true}, {name: "replica_exec_mode"}, {name: "replica_net_timeout"},
-	{name: "replica_preserve_commit_order", flag: true}, {name: "replica_skip_errors"},
+	{name: "replica_parallel_workers"}, {name: "replica_preserve_commit_order", flag: true}, {name: "replica_skip_errors"},
 	{name: "report_host"}, {name: "report_port"},
 	{name: "rpl_semi_sync_master_enabled", old: true}, {name: "rpl_semi_sync_slave_enabled", old: true},
 	{name: "rpl_semi_sync_replica_enabled", flag: true}, {name: "rpl_semi_sync_source_enabled", flag: true}, {name: "rpl_semi_sync_source_timeout"},
@@ -164,6 +165,7 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	if err := takeFilters(r, f); err != nil {
 		return err
 	}
+	f.Process = processOf(r.integer(), r.integer(), status.Uptime)
 	if host == "" {
 		return nil
 	}
@@ -175,6 +177,16 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	}
 	link.SourceAddr, f.Link = net.JoinHostPort(host, strconv.FormatInt(port, 10)), link
 	return nil
+}
+
+// processOf names a run of mysqld by its process id and the moment of its start. The server calculates Uptime as the time of
+// the statement less that moment, so the difference stays the same whatever becomes of its clock, also below zero.
+func processOf(pid, now int64, uptime string) string {
+	seconds, err := strconv.ParseUint(uptime, 10, 64)
+	if negative, wrong := strconv.ParseInt(uptime, 10, 64); err != nil && wrong == nil {
+		seconds = uint64(negative)
+	}
+	return strconv.FormatInt(pid, 10) + "@" + strconv.FormatInt(now-int64(seconds), 10)
 }
 
 // silence is the age of the latest sign from the source. A connected link that
@@ -195,10 +207,10 @@ func silence(io topology.ThreadState, heartbeat, queued sql.NullFloat64) time.Du
 	return time.Duration(age * float64(time.Microsecond))
 }
 
-// unreadable are the errors of an applier that cannot read its relay log: MySQL 8.0 does
-// not cut off half an event at the start (ER_REPLICA_RELAY_LOG_READ_FAILURE, and the
-// number that the same text has in the error log).
-var unreadable = []int64{1594, 13121}
+// unreadable are the errors of an applier that cannot read its relay log. After a power loss that may end in half an
+// event (ER_REPLICA_RELAY_LOG_READ_FAILURE), or before the applier's position (ER_REPLICA_FATAL_ERROR). Each has a second
+// number in the error log.
+var unreadable = []int64{1594, 13121, 1593, 13117}
 
 func replicationError(number int64, message string) string {
 	if number == 0 {

@@ -54,6 +54,7 @@ type settings struct {
 	// source and offers are what they say of semi-sync.
 	source topology.SourceSemiSync
 	offers bool
+	delay  topology.CommitDelay
 }
 
 var commonValues = map[string]string{"ON": "ON", "OFF": "OFF", "1": "1", "STRICT": "STRICT", "ABORT_SERVER": "ABORT_SERVER"}
@@ -64,7 +65,7 @@ func (g *factsQuery) takeSettings(text []byte, f *topology.Facts) error {
 		return err
 	}
 	addPartial(f, known.partial)
-	f.Settings, f.Source, f.ReplicaSemiSync = known.values, known.source, known.offers
+	f.Settings, f.Source, f.ReplicaSemiSync, f.CommitDelay = known.values, known.source, known.offers, known.delay
 	return nil
 }
 
@@ -83,6 +84,8 @@ func settingsOf(text []byte) (*settings, error) {
 	s.source.Installed, s.source.Enabled = installed, enabled == "ON"
 	s.source.Acks, _ = strconv.Atoi(read["rpl_semi_sync_source_wait_for_replica_count"])
 	s.offers = read["rpl_semi_sync_replica_enabled"] == "ON"
+	s.delay.Micros, _ = strconv.Atoi(read["binlog_group_commit_sync_delay"])
+	s.delay.Count, _ = strconv.Atoi(read["binlog_group_commit_sync_no_delay_count"])
 	s.partial = partialSettings(s.values)
 	return s, nil
 }

@@ -23,7 +23,7 @@ type Finding struct {
 	Server      string `json:"server,omitempty"`
 	Level       Level  `json:"level"`
 	// Found is the present state. Why is the reason for the requirement, and what the server may not be while it fails. Mend is the
-	// SQL or my.cnf line that repairs it, empty when the level is OK.
+	// SQL or my.cnf line that repairs it. At the level OK it is empty, or advice.
 	Found string `json:"found"`
 	Why   string `json:"why"`
 	Mend  string `json:"mend,omitempty"`

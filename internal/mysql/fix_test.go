@@ -35,15 +35,15 @@ func TestFixMendsWhatCanBeMendedWhileTheServersWork(t *testing.T) {
 		}
 	}
 	t.Cleanup(func() {
-		everywhere(t, "DROP DATABASE IF EXISTS failoverd", "RESET PERSIST", "SET PERSIST_ONLY super_read_only = ON", "SET PERSIST_ONLY rpl_semi_sync_replica_enabled = OFF",
+		everywhere(t, "SET GLOBAL sync_relay_log = DEFAULT", "DROP DATABASE IF EXISTS failoverd", "RESET PERSIST", "SET PERSIST_ONLY super_read_only = ON", "SET PERSIST_ONLY rpl_semi_sync_replica_enabled = OFF",
 			"REVOKE IF EXISTS PERSIST_RO_VARIABLES_ADMIN ON *.* FROM fd_control@'%'", "REVOKE IF EXISTS CREATE ON failoverd.* FROM fd_control@'%'",
 			"REVOKE IF EXISTS SELECT, INSERT, UPDATE ON failoverd.* FROM fd_probe@'%'")
 	})
 	policy := topology.DefaultPolicy()
-	policy.WriteProbe = topology.Duration(time.Second)
+	policy.WriteProbe, policy.SyncRelayLog = topology.Duration(time.Second), true
 	chain := shop(policy)
 	broken := []string{"SET GLOBAL sync_binlog = 0", "SET GLOBAL innodb_flush_log_at_trx_commit = 2",
-		"SET GLOBAL sync_relay_log = 10000", "SET GLOBAL max_connect_errors = 100", "SET GLOBAL binlog_row_metadata = MINIMAL", "SET GLOBAL replica_net_timeout = 60",
+		"SET GLOBAL replica_parallel_workers = 4", "SET GLOBAL max_connect_errors = 100", "SET GLOBAL binlog_row_metadata = MINIMAL", "SET GLOBAL replica_net_timeout = 60",
 		"RESET PERSIST", "SET PERSIST_ONLY super_read_only = OFF", "SET PERSIST_ONLY rpl_semi_sync_replica_enabled = ON", "SET PERSIST_ONLY relay_log_recovery = ON"}
 	for _, s := range c.Servers {
 		exec(s.Name, broken...)
@@ -63,7 +63,7 @@ func TestFixMendsWhatCanBeMendedWhileTheServersWork(t *testing.T) {
 	for _, l := range left {
 		t.Logf("left: %s %s: %s: %s", l.Server, l.Requirement, l.Found, l.Reason)
 	}
-	assert.Subset(t, names, []string{"a semi-sync-lossless", "a commit-order", "a heartbeat-table", "a binlog-format", "c binlog-format", "c heartbeat", "c commit-order"})
+	assert.Subset(t, names, []string{"b sync-relay-log", "b applier-workers", "a semi-sync-lossless", "a commit-order", "a heartbeat-table", "a binlog-format", "c binlog-format", "c heartbeat", "c commit-order"})
 	assert.Less(t, slices.Index(names, "c heartbeat"), slices.Index(names, "c replica-net-timeout"), "else the link would break")
 	for _, f := range fixes {
 		after, err := f.Apply(ctx, credentials)

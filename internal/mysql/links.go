@@ -31,7 +31,13 @@ func chainFindings(chain topology.Chain, examinations []Examination) []Finding {
 			out = append(out, schedules(x.at, master, f), errantFinding(x.at, master, f))
 		}
 	}
-	return slices.Concat(out, versions(chain, facts), shape(chain, facts))
+	return slices.Concat(out, versions(chain, facts), shape(chain, facts), []Finding{standbyAcker(chain)})
+}
+
+// standbyAcker is advice, and no fault: each choice has its price.
+func standbyAcker(chain topology.Chain) Finding {
+	now, better := chain.AckerAdvice()
+	return wholeChain.met("standby-acker", now).mendBy(better)
 }
 
 // shape has the warnings of status, and the semi-sync clients that are not in the inventory.

@@ -22,21 +22,23 @@ func repairOf(requirement string, e examined) (c change, reason string) {
 
 // repairs are the requirements that can be met while a server works.
 var repairs = map[string]func(examined) (change, string){
-	"binlog-format":       whileApplierRests("SET PERSIST binlog_format = ROW", "sessions that are open now keep what they have"),
-	"sync-binlog":         persist("sync_binlog", "1", ""),
-	"flush-log-at-commit": persist("innodb_flush_log_at_trx_commit", "1", ""),
-	"sync-relay-log":      persist("sync_relay_log", "1", ""),
-	"max-connect-errors":  persist("max_connect_errors", "1000000", ""),
-	"binlog-row-metadata": persist("binlog_row_metadata", "FULL", ""),
-	"relay-log-recovery":  keepRelayLog,
-	"binlog-error-action": persist("binlog_error_action", "ABORT_SERVER", ""),
-	"boots-closed":        bootAs("super_read_only", "ON"),
-	"boots-unarmed":       bootAs("rpl_semi_sync_replica_enabled", "OFF"),
-	"replica-net-timeout": shortenTimeout,
-	"commit-order":        whileApplierRests("SET PERSIST replica_preserve_commit_order = ON", ""),
-	"semi-sync-lossless":  waitForEver,
-	"heartbeat":           quickenHeartbeat,
-	"heartbeat-table":     makeHeartbeatTable,
+	"binlog-format":        whileApplierRests("SET PERSIST binlog_format = ROW", "sessions that are open now keep what they have"),
+	"sync-binlog":          persist("sync_binlog", "1", ""),
+	"flush-log-at-commit":  persist("innodb_flush_log_at_trx_commit", "1", ""),
+	"sync-relay-log":       persist("sync_relay_log", "1", ""),
+	"max-connect-errors":   persist("max_connect_errors", "1000000", ""),
+	"binlog-row-metadata":  persist("binlog_row_metadata", "FULL", ""),
+	"relay-log-recovery":   keepRelayLog,
+	"binlog-error-action":  persist("binlog_error_action", "ABORT_SERVER", ""),
+	"boots-closed":         bootAs("super_read_only", "ON"),
+	"boots-unarmed":        bootAs("rpl_semi_sync_replica_enabled", "OFF"),
+	"replica-net-timeout":  shortenTimeout,
+	"commit-order":         whileApplierRests("SET PERSIST replica_preserve_commit_order = ON", ""),
+	"applier-workers":      persist("replica_parallel_workers", "32", "it takes effect when the applier starts next"),
+	"applier-dependencies": persist("binlog_transaction_dependency_tracking", "WRITESET", ""),
+	"semi-sync-lossless":   waitForEver,
+	"heartbeat":            quickenHeartbeat,
+	"heartbeat-table":      makeHeartbeatTable,
 }
 
 // leftToPeople says why the others are not.

@@ -100,6 +100,11 @@ func (e *examined) refine(name string, f Finding) Finding {
 		return e.marked(name, e.stopsClosed, "mysqld is made read-only before it stops", "mysqld is not made read-only before it stops")
 	case "rewinds":
 		return e.marked(name, e.rewinds, `"failoverd rewind" ran before mysqld started`, `mysqld started without "failoverd rewind"`)
+	case "applier-dependencies":
+		if tracking, exists := e.boot["binlog_transaction_dependency_tracking"]; exists && tracking.now == "COMMIT_ORDER" {
+			return at.unmet(name, "binlog_transaction_dependency_tracking = "+tracking.now)
+		}
+		return at.met(name, "by the rows that they write")
 	case "named-hosts":
 		return e.named.finding(*at)
 	case "heartbeat-table":

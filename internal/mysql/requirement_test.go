@@ -122,6 +122,8 @@ func TestAnAckersRelayLogIsGraver(t *testing.T) {
 		}
 		return out
 	}
+	assert.Equal(t, []Level{OK, OK, OK, OK, OK}, levels(chain), "unless the policy demands it")
+	chain.Policy.SyncRelayLog = true
 	assert.Equal(t, []Level{Warn, Fail, Fail, Warn, Warn}, levels(chain), "the candidate, and the first slave, which will acknowledge for it")
 	chain.Ackers = []string{"d"}
 	chain.Policy.Ackers = []topology.Seat{topology.Slave}

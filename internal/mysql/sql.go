@@ -42,7 +42,7 @@ const (
  d.DESIRED_DELAY,
  TIMESTAMPDIFF(MICROSECOND, COALESCE((SELECT MIN(NULLIF(APPLYING_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP, 0)) FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = ''),
   NULLIF(o.PROCESSING_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP, 0)), NULLIF(s.LAST_QUEUED_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP, 0)),
- %s, threads.dumps, ` + filtersSQL + `
+ %s, threads.dumps, ` + filtersSQL + `, threads.pid, UNIX_TIMESTAMP()
 FROM (` + threadsSQL + `) threads
 LEFT JOIN performance_schema.replication_connection_configuration c ON c.CHANNEL_NAME = ''
 LEFT JOIN performance_schema.replication_connection_status s ON s.CHANNEL_NAME = ''
@@ -52,15 +52,17 @@ LEFT JOIN performance_schema.replication_applier_status_by_coordinator o ON o.CH
 LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.replication_applier_status_by_worker
    WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0 LIMIT 1) w ON TRUE`
 
-	// threadsSQL goes through the sessions once, for hanging commits and for dump threads; see dumpThread. 8.0.
-	threadsSQL = `SELECT SUM(NOT ` + dumps + `) hanging,
+	// threadsSQL goes through the sessions once, for hanging commits, for dump threads (see dumpThread) and for the
+	// main thread, whose id is that of the process. 8.0.
+	threadsSQL = `SELECT SUM(NOT ` + dumps + ` AND NOT ` + mainThread + `) hanging, MAX(IF(` + mainThread + `, t.THREAD_OS_ID, 0)) pid,
  JSON_ARRAYAGG(IF(` + dumps + `, JSON_OBJECT('id', t.PROCESSLIST_ID, 'host', t.PROCESSLIST_HOST, 'set',
   (SELECT JSON_OBJECTAGG(LOWER(v.VARIABLE_NAME), CONVERT(LEFT(v.VARIABLE_VALUE, 36) USING latin1))
    FROM performance_schema.user_variables_by_thread v WHERE v.THREAD_ID = t.THREAD_ID AND LOWER(v.VARIABLE_NAME) IN
     ('replica_uuid', 'slave_uuid', 'rpl_semi_sync_replica', 'rpl_semi_sync_slave', 'failoverd_reader'))), NULL)) dumps
  FROM performance_schema.threads t
- WHERE ` + dumps + ` OR t.TYPE = 'FOREGROUND' AND t.PROCESSLIST_STATE = 'waiting for handler commit' AND t.PROCESSLIST_TIME >= 5`
-	dumps = `(COALESCE(t.PROCESSLIST_COMMAND, '') IN ('Binlog Dump', 'Binlog Dump GTID'))`
+ WHERE ` + dumps + ` OR ` + mainThread + ` OR t.TYPE = 'FOREGROUND' AND t.PROCESSLIST_STATE = 'waiting for handler commit' AND t.PROCESSLIST_TIME >= 5`
+	mainThread = `(t.NAME = 'thread/sql/main')`
+	dumps      = `(COALESCE(t.PROCESSLIST_COMMAND, '') IN ('Binlog Dump', 'Binlog Dump GTID'))`
 
 	// ownReaderSQL marks a session with which failoverd reads the binary log. Any version.
 	ownReaderSQL = `SET @failoverd_reader = 1`
@@ -70,6 +72,20 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
 
 	// positionSQL touches no table. 5.7.
 	positionSQL = `SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed`
+
+	// ownedSQL lists the GTIDs of commits that are under way, each followed by # and its session. 5.7.
+	ownedSQL = `SELECT @@GLOBAL.gtid_owned`
+
+	// commitDelaySQL sets the delay first, and factsSQL reads it last: no look takes the count of a throttle for a person's.
+	// 5.7. Privilege: SYSTEM_VARIABLES_ADMIN.
+	commitDelaySQL = `SET GLOBAL binlog_group_commit_sync_delay = %d, GLOBAL binlog_group_commit_sync_no_delay_count = %d`
+
+	// relaxSyncsSQL does nothing at a server that was opened before the statement arrived. flushLogsSQL syncs the redo log,
+	// and the binary log by beginning its next file. 5.7. Privilege: SYSTEM_VARIABLES_ADMIN, RELOAD.
+	relaxSyncsSQL = `SET GLOBAL sync_binlog = CAST(IF(@@GLOBAL.super_read_only, 0, @@GLOBAL.sync_binlog) AS UNSIGNED),
+ GLOBAL innodb_flush_log_at_trx_commit = CAST(IF(@@GLOBAL.super_read_only, 2, @@GLOBAL.innodb_flush_log_at_trx_commit) AS UNSIGNED)`
+	strictSyncsSQL = `SET GLOBAL sync_binlog = 1, GLOBAL innodb_flush_log_at_trx_commit = 1`
+	flushLogsSQL   = `FLUSH LOCAL ENGINE LOGS, BINARY LOGS`
 
 	// disabledEventsSQL is separate from factsSQL because it would wait while a client changes accounts. An event that
 	// is disabled because of replication has its origin's server id; one that a person disabled here "on replica" has
@@ -441,7 +457,8 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
 FROM performance_schema.variables_info i
 JOIN performance_schema.global_variables v ON v.VARIABLE_NAME = i.VARIABLE_NAME
 LEFT JOIN performance_schema.persisted_variables p ON p.VARIABLE_NAME = i.VARIABLE_NAME
-WHERE i.VARIABLE_NAME IN ('read_only', 'super_read_only', 'rpl_semi_sync_replica_enabled', 'relay_log_recovery')`
+WHERE i.VARIABLE_NAME IN ('read_only', 'super_read_only', 'rpl_semi_sync_replica_enabled', 'relay_log_recovery',
+ 'binlog_transaction_dependency_tracking')`
 
 	// marksSQL looks for the rows that deploy/mysqld-stop.conf and mysqld-rewind.conf leave in a
 	// running server. Any version. Privilege: SELECT on performance_schema.

@@ -59,7 +59,7 @@ func TestASwitchoverIsOrderedAndFollowed(t *testing.T) {
 	assert.Equal(t, "/plans/1", to)
 	assert.Contains(t, words(w.page(to)), "Switchover from db1 to db2 plan 1 New &lt;kernel&gt;. By ada.")
 	heard := w.open(to, "")
-	for range 5 {
+	for range 6 {
 		w.backend.Step("shop", "", 20)
 	}
 	w.backend.Finish("shop")

@@ -70,6 +70,8 @@ const (
 	Freed            Goal = "freed"
 	Killed           Goal = "killed"
 	Reconnected      Goal = "reconnected"
+	Relaxed          Goal = "relaxed"
+	Durable          Goal = "durable"
 )
 
 // Step is one goal and the server that it is about. It is plain data.
@@ -104,6 +106,8 @@ type Step struct {
 	Until    time.Time         `json:"until,omitzero"`
 	// Restoring, in a standing step, orders a restore: see topology.Server. Every other standing step ends that order.
 	Restoring string `json:"restoring,omitempty"`
+	// Process is the run of mysqld that a relaxed step is for. The journal notes it when it accepts the plan.
+	Process string `json:"process,omitempty"`
 	// Servers is the new seating of a seats step.
 	Servers []topology.Server `json:"servers,omitempty"`
 	// Lenient steps are given up after one failed try, noted, and left to the repair rules.
@@ -191,6 +195,8 @@ type Loss struct {
 	Known topology.GTIDSet `json:"known,omitzero"`
 	// Absent are the ackers that may hold more and cannot be asked or stopped.
 	Absent []string `json:"absent,omitempty"`
+	// Restarted are the ackers that may have lost the end of their relay logs.
+	Restarted []string `json:"restarted,omitempty"`
 	// SeenAgo is how long ago the master was last looked at: what it acknowledged
 	// since then is not below the mark.
 	SeenAgo topology.Duration `json:"seenAgo,omitempty"`
@@ -233,6 +239,8 @@ type Note struct {
 	Clone  string           `json:"clone,omitempty"`
 	// Donor is the address that a cloned step found the data to come from.
 	Donor string `json:"donor,omitempty"`
+	// Process is the run of mysqld that a durable step found.
+	Process string `json:"process,omitempty"`
 	// Burned are the GTIDs that a sole or harmless step is about and a burned step took out of
 	// use, and Absent the servers that could not be asked whether they hold them.
 	Burned topology.GTIDSet `json:"burned,omitzero"`

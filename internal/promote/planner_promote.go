@@ -62,6 +62,12 @@ func failover(p *topology.Assessment, target string) Plan {
 		{Goal: Fed, Server: target, Others: survivors, Ackers: ackers, Need: need, Silent: silent, Floor: floor(chain),
 			Except: p.WrittenAtReplicas()},
 	}
+	if facts, _ := p.Facts(target); p.MayRelax(target) {
+		plan.Steps = slices.Insert(plan.Steps, 1, Step{Goal: Relaxed, Server: target, Process: facts.Process, Lenient: true})
+	}
+	if p.MayRelax(target) || heir.Relaxed != "" {
+		plan.Steps = append(plan.Steps, Step{Goal: Durable, Server: target})
+	}
 	if p.Doubted(target) {
 		plan.Steps = append(plan.Steps, Step{Goal: Harmless, Server: target})
 	}
@@ -156,7 +162,7 @@ func stranded(p *topology.Assessment, target string) string {
 // lossy is the failover that goes on without what cannot be reached.
 func lossy(p *topology.Assessment, target string) Plan {
 	plan := failover(p, target)
-	loss := Loss{Known: p.MissingEverywhere().Union(p.Unreceived(target))}
+	loss := Loss{Known: p.MissingEverywhere().Union(p.Unreceived(target)), Restarted: p.Restarted()}
 	_, loss.SeenAgo = p.Facts(p.Chain.Master())
 	for _, acker := range p.Chain.Ackers {
 		if s, _ := p.Chain.Server(acker); !p.Up(acker) || s.Standing != topology.In || s.Seat == topology.Master {
@@ -214,8 +220,11 @@ func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 		before = append(before, Step{Goal: Armed, Server: arm, Source: plan.Target, Lenient: true})
 	}
 	if arm != "" && !adopt && plan.Kind == Switchover && len(plan.Steps) > 0 { // else the old master gives nothing any more
-		// What it has not received, the new master's first commits would wait for.
-		before = append(before, Step{Goal: CaughtUp, Server: arm, Source: plan.From})
+		// What it has not received, the new master's first commits would wait for. It gets that as the target executes it.
+		before = append(before, Step{Goal: CaughtUp, Server: plan.Target, Source: plan.From}, Step{Goal: Received, Server: arm, Source: plan.From})
+	}
+	if heir, _ := p.Chain.Server(plan.Target); heir.Relaxed != "" && plan.Kind == Switchover {
+		before = append(before, Step{Goal: Durable, Server: plan.Target})
 	}
 	if plan.Kind == Switchover {
 		plan.Steps = append(before, plan.Steps...) // while writes still go on
@@ -274,13 +283,13 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 	if next == p.Chain.Master() {
 		next = "" // it is the master that failed or hands over
 	}
-	if next != "" && candidate.Standing == topology.In && goodAcker(p, next, master) && !lags(p, after, next) && !p.Stuck(next) && !p.Older(next, master) {
+	if next != "" && candidate.Standing == topology.In && goodAcker(p, next, master) && !p.Lags(next, master) && !p.Stuck(next) && !p.Older(next, master) {
 		return union(ackers, next), next, !follows(p, next, master)
 	}
 	if facts, _ := p.Facts(next); next != "" && ((facts == nil || !p.Up(next)) && mayFollow(p.Chain, next, master) || follows(p, next, master)) {
 		ackers = union(ackers, next) // silent, and perhaps armed
 	}
-	if dump, ok := after.At(topology.Dump); ok && dump.Standing == topology.In && goodAcker(p, dump.Name, master) && !lags(p, after, dump.Name) &&
+	if dump, ok := after.At(topology.Dump); ok && dump.Standing == topology.In && goodAcker(p, dump.Name, master) && !p.Lags(dump.Name, master) &&
 		(!p.Older(dump.Name, master) || next == "" || candidate.Standing != topology.In || !p.Up(next)) {
 		return union(ackers, dump.Name), dump.Name, true
 	}
@@ -311,14 +320,6 @@ func mayFollow(chain topology.Chain, name, master string) bool {
 	inChain := s.Standing == topology.In || s.Standing == topology.Maintenance
 	was := chain.Last != nil && chain.Last.From == master // a server that is silent since then still follows it
 	return slices.Contains(chain.Armed, name) || chain.IsAcker(name) || (inChain && (was || heir.Standing != topology.In || chain.SourceOf(name) == master))
-}
-
-// lags says that the server has so much still to receive of what the new master
-// holds that commits would wait for it longer than another takes to be attached.
-func lags(p *topology.Assessment, after topology.Chain, name string) bool {
-	theirs, _ := p.Facts(name)
-	ours, _ := p.Facts(after.Master())
-	return theirs != nil && ours != nil && ours.Held().Minus(theirs.Held()).Count() > topology.AckerBehind
 }
 
 // ForSwitchover plans a planned change of master to the named server, the

@@ -127,14 +127,14 @@ func drain(ctx context.Context, server Server, patience time.Duration) (string, 
 // fed brings the target to hold all that was acknowledged: what enough stopped
 // ackers hold, and, since more is better, what the other survivors hold.
 func fed(ctx context.Context, s stepContext) (string, error) {
-	target, err := s.subject()
+	info, target, err := s.named(s.step.Server)
 	if err != nil {
 		return "", err
 	}
 	var notes []string
 	var short error // what is missing so far
-	in := 0
-	if slices.Contains(s.step.Ackers, s.step.Server) {
+	in, own := 0, slices.Contains(s.step.Ackers, s.step.Server)
+	if own {
 		in++
 	}
 	for _, names := range [][]string{s.step.heard()[1:], s.step.Silent, s.returned()} {
@@ -153,6 +153,13 @@ func fed(ctx context.Context, s stepContext) (string, error) {
 		}
 		if err := s.mayBeMaster(s.fitness(s.step.Server, facts)); err != nil {
 			return "", err
+		}
+		if own && !info.Vouches(facts) { // these are the facts by which its relay log is executed
+			in, own, notes = in-1, false, append(notes, info.Name+" "+info.Unvouched())
+			if in < s.step.Need {
+				short = fmt.Errorf("too few ackers vouch for what was acknowledged: %s", strings.Join(notes, ", "))
+				continue
+			}
 		}
 		missing := s.step.Floor.Minus(facts.Executed)
 		if missing.Empty() {
@@ -182,7 +189,7 @@ func feedAll(ctx context.Context, s stepContext, target Server, names []string) 
 	}
 	for i, all := 0, len(names); i < len(names); i++ {
 		name := names[i]
-		note, err := feed(ctx, s, target, name, len(names) > all, seen, fitness)
+		note, vouches, err := feed(ctx, s, target, name, len(names) > all, seen, fitness)
 		switch {
 		case (errors.Is(err, errStuck) || errors.Is(err, errPartial)) && i < all:
 			names = append(names, name) // others may have what it cannot give: it is asked again after them
@@ -197,8 +204,12 @@ func feedAll(ctx context.Context, s stepContext, target Server, names []string) 
 		case note != "":
 			notes = append(notes, note)
 		}
-		if slices.Contains(s.step.Ackers, name) {
+		switch info, _ := s.chain.Server(name); {
+		case !slices.Contains(s.step.Ackers, name):
+		case vouches:
 			in++
+		default:
+			notes = append(notes, name+" "+info.Unvouched())
 		}
 	}
 	return in, notes, nil
@@ -211,28 +222,35 @@ var errStuck = errors.New("its applier stopped")
 // for done.
 var errPartial = errors.New("it does not hold everything")
 
-// feed lets target copy from one survivor what it lacks. When it is the only one that
-// may have what another is stuck with, it is given as much time as an acker.
-func feed(ctx context.Context, s stepContext, target Server, name string, only bool, seen looks, fitness *topology.Fitness) (string, error) {
+// feed lets target copy from one survivor what it lacks, and says whether that server vouched for what it held. When it is
+// the only one that may have what another is stuck with, it is given as much time as an acker.
+func feed(ctx context.Context, s stepContext, target Server, name string, only bool, seen looks, fitness *topology.Fitness) (note string, vouches bool, err error) {
 	info, survivor, err := s.named(name)
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
 	theirs, err := seen.at(ctx, name, survivor)
 	delete(seen, name) // whoever is asked again may have more by then
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
 	if old, known := s.chain.Server(s.plan.From); known && slices.Contains(s.step.Ackers, name) && theirs.Link != nil &&
 		theirs.Link.IO != topology.Off && theirs.Link.SourceAddr == old.Addr() {
 		// It restarted since it was stopped; more may come after a look.
 		if err := survivor.StopReceiver(ctx); err != nil {
-			return "", err
+			return "", false, err
 		}
 		if theirs, err = survivor.Look(ctx); err != nil {
-			return "", err
+			return "", false, err
 		}
 	}
+	note, err = copyFrom(ctx, s, target, info, theirs, only, seen, fitness)
+	return note, info.Vouches(theirs), err
+}
+
+// copyFrom brings the target to execute what a survivor held when it had these facts.
+func copyFrom(ctx context.Context, s stepContext, target Server, info topology.Server, theirs topology.Facts, only bool, seen looks, fitness *topology.Fitness) (string, error) {
+	name, survivor := info.Name, s.Server(info)
 	if s.chain.Emptied(info, theirs) {
 		return "", errors.New("it has a new data directory, and vouches for nothing")
 	}
@@ -256,6 +274,9 @@ func feed(ctx context.Context, s stepContext, target Server, name string, only b
 	patience, draining := drainPatience, drainNow
 	needed := !s.step.Floor.Minus(ours.Executed).Common(theirs.Held()).Empty() // of what the old master was seen to have
 	if !slices.Contains(s.step.Ackers, name) && !only && !needed {
+		if theirs.Link != nil && theirs.Link.Behind.Std() > 2*spareTime {
+			return "", fmt.Errorf("its applier is %s behind, and it has nothing that was acknowledged", theirs.Link.Behind.Std().Round(time.Second))
+		}
 		patience, draining = spareTime, drain
 	}
 	if _, err := draining(ctx, survivor, patience); err != nil {

@@ -116,6 +116,7 @@ func closed(ctx context.Context, s stepContext) (string, error) {
 	if reasons := againstHandover(s.chain.Fitness(seen.facts()), s.step.Server, s.step.Source); len(reasons) > 0 {
 		return "", Refusal{reasons}
 	}
+	unthrottle(ctx, info, old, seen[s.step.Server].facts) // the closing waits for commits
 	if err := old.SetSuperReadOnly(ctx, true); err != nil {
 		return "", err
 	}
@@ -134,14 +135,6 @@ func closed(ctx context.Context, s stepContext) (string, error) {
 	}
 	s.proved(facts.Executed)
 	return "", nil
-}
-
-func caughtUp(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.ends(ctx)
-	if err != nil {
-		return "", err
-	}
-	return "", server.WaitExecuted(ctx, facts.Executed, catchUpPatience)
 }
 
 func writable(ctx context.Context, s stepContext) (string, error) {

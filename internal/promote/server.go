@@ -22,6 +22,13 @@ type Server interface {
 	Look(ctx context.Context) (topology.Facts, error)
 	// Position is the server's UUID and what it has executed, for a twentieth of what a look costs.
 	Position(ctx context.Context) (uuid string, executed topology.GTIDSet, err error)
+	// Logged is Position with the commits that are in the binary log and not finished: replicas may have them already.
+	Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error)
+	// SetCommitDelay holds each group of commits back, until the server restarts.
+	SetCommitDelay(ctx context.Context, d topology.CommitDelay) error
+	// SetSyncs off lets a read-only server commit without syncs, until it restarts; an open one stays as it is. On, it syncs
+	// each commit again, and returns when all earlier ones are on disk.
+	SetSyncs(ctx context.Context, on bool) error
 	// StopReceiver stops the IO thread; no error when there is no link.
 	StopReceiver(ctx context.Context) error
 	// StartReceiver starts the IO thread. The semi-sync replica flag takes effect here, and

@@ -17,7 +17,7 @@ const (
 
 // calm says whether the leader may doze.
 func (w *World) calm(x *simWatcher) bool {
-	if w.now-w.disturbed < calmAfter || w.product().Open != nil || w.raft.leader != x {
+	if w.now-w.disturbed < calmAfter || w.product().Open != nil || w.raft.leader != x || w.masterNow().commitDelay.Throttle() > 0 {
 		return false
 	}
 	return restful(x.controller.Status())
@@ -26,7 +26,8 @@ func (w *World) calm(x *simWatcher) bool {
 // restful says that nothing is left to do for failoverd, by the leader's own word.
 func restful(status watcher.Status) bool {
 	switch status.Verdict.Rule {
-	case topology.RuleHealthy, topology.RuleServerMissing, topology.RuleServerQuarantined, topology.RuleDurabilityWeak, topology.RuleServerUnfit:
+	case topology.RuleHealthy, topology.RuleServerMissing, topology.RuleServerQuarantined, topology.RuleDurabilityWeak, topology.RuleServerUnfit,
+		topology.RuleFailoverSlow:
 		return status.Waiting == ""
 	}
 	return false

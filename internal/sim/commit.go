@@ -50,6 +50,7 @@ func (s *server) commit(write *write) {
 func (s *server) log(t txn, write *write) {
 	s.binlog = append(s.binlog, t)
 	s.logged.add(t)
+	s.unflushed = s.unflushed || s.relaxed
 	s.data.add(t)
 	s.waiting = append(s.waiting, commit{t, len(s.binlog), write})
 	if t.write == wakesEvents {

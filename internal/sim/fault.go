@@ -361,4 +361,7 @@ var faults = []fault{
 	{"slave delayed, then the master dies", false, func(w *World) func() { return delayed(w, w.servers[2]) }},
 	{"candidate delayed, then the master dies", false, func(w *World) func() { return delayed(w, w.servers[1]) }},
 	{"accounts made while the candidate dies", true, accountsMade},
+	{"candidate applies slowly", true, appliesSlowly},
+	{"candidate far behind, then the master dies", false, behindThenDead},
+	{"acker and master lose their power in turn", false, powerLostInTurn},
 }

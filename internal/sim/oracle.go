@@ -75,7 +75,7 @@ func (w *World) checkCopies(s *server, t txn) {
 	}
 	have := 0
 	for _, acker := range chain.Ackers {
-		if a := w.byName(acker); a != s && (a.logged.has(t) || (a.link != nil && a.link.received.has(t))) {
+		if a := w.byName(acker); a != s && a.had(t) {
 			have++
 		}
 	}
@@ -182,9 +182,13 @@ func (w *World) checkSet() {
 	have, need := 0, chain.AcksNeeded()
 	for _, acker := range chain.Ackers {
 		a := w.byName(acker)
+		info, _ := chain.Server(acker)
 		held := a.logged.union(vecOf(chain.HighWater))
 		if a.link != nil {
 			held = held.union(a.link.received)
+		}
+		if w.unsynced && !w.vouches(info) {
+			held = held.union(a.forgot)
 		}
 		if held.contains(w.oracle.acked) || a == w.oracle.destroyed && a.blank {
 			have++

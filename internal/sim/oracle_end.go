@@ -37,6 +37,9 @@ func (w *World) atRest() (bool, string) {
 		return false, "master " + master.info.Name + " is closed"
 	}
 	for _, s := range w.servers {
+		if s.commitDelay.Throttle() > 0 {
+			return false, "commits at " + s.info.Name + " are delayed"
+		}
 		if s != master && !s.closed {
 			return false, s.info.Name + " is open too"
 		}
@@ -64,6 +67,7 @@ func (w *World) checkEnd() {
 	}
 	w.checkData(master)
 	w.checkRolledBack(master)
+	w.checkUnthrottled()
 	for _, x := range w.writes {
 		if x.outcome == Refused && x.t.n > 0 {
 			w.fail("write %d was refused and is there as %s:%d", x.id, uuids[x.t.origin][:2], x.t.n)

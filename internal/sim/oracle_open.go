@@ -19,6 +19,8 @@ func (w *World) opened(s *server) {
 	if s.hollow {
 		w.fail("%s was opened, whose data a clone took away", name)
 	}
+	w.checkDurable(s)
+	w.acceptLoss(s)
 	if !s.executed.contains(o.acked) {
 		w.fail("%s was opened without acknowledged writes: it has %v of %v", name, s.executed, o.acked)
 	}

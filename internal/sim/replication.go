@@ -144,7 +144,7 @@ func (l *link) established() {
 func (l *link) forgetTail() {
 	w := l.replica.w
 	keep := max(l.applied, len(l.relay)-w.rng.IntN(20))
-	l.relay = l.relay[:keep]
+	l.relay, l.arrivals = l.relay[:keep], l.arrivals[:min(keep, len(l.arrivals))]
 	l.received = l.base.union(l.replica.logged)
 	for _, t := range l.relay {
 		l.received.add(t)
@@ -158,7 +158,7 @@ func (l *link) kick() {
 		return
 	}
 	l.applying = true
-	wait := s.w.latency() / 2
+	wait := max(s.w.latency()/2, s.applyTakes)
 	if s.heldBack() {
 		wait = max(wait, l.arrivals[l.applied]+s.delay-s.w.wall())
 	}
@@ -211,6 +211,10 @@ func (l *link) apply() {
 			l.applying, l.awaits = true, true
 			return
 		}
+		if s.applyTakes > 0 {
+			l.kick()
+			return
+		}
 	}
 }
 
@@ -233,6 +237,7 @@ func (l *link) facts() *topology.Link {
 	if heard >= 0 {
 		f.Silence, f.Signs = topology.Duration(l.replica.ago(heard)), strconv.FormatInt(int64(heard), 36)
 	}
+	f.Behind = topology.Duration(min(time.Duration(len(l.relay)-l.applied)*50*time.Millisecond, 10*time.Second)) // as clients write
 	f.Delay = topology.Duration(l.replica.delay)
 	if l.sqlOn && l.sqlErr == "" {
 		f.SQL = topology.On

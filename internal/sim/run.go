@@ -33,6 +33,7 @@ const rebuildWithin = 120 * time.Second
 // Run plays one seed.
 func Run(seed uint64, opts Options) Result {
 	w := newWorld(seed, opts)
+	w.setUpLoad(seed)
 	w.build()
 	w.setUpRewind(seed)
 	sc := w.scenario()
@@ -67,10 +68,15 @@ func (w *World) build() {
 	}
 	d := render(chain)
 	d.version = 1
+	processes := map[string]topology.ServerFindings{}
+	for _, s := range w.servers {
+		processes[s.info.Name] = topology.ServerFindings{Process: s.process(), Unsynced: w.unsynced}
+	}
 	first := []journal.Command{
 		{At: began, Actor: "test", Inventory: &journal.Inventory{Chains: []topology.Chain{chain}}},
 		{At: began, Actor: "test", Mode: &journal.SetMode{Product: Product, Mode: topology.Auto}},
 		{At: began, UUIDs: &journal.UUIDs{Product: Product, UUIDs: map[string]string{"a": uuids[0], "b": uuids[1], "c": uuids[2], "d": uuids[3]}}},
+		{At: began, Found: &journal.Found{Product: Product, Epoch: 1, Findings: topology.Findings{Servers: processes}}},
 		{At: began, Publish: &journal.Head{Version: 1, Body: d.encode()}},
 	}
 	for i, c := range first {

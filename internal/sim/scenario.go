@@ -98,7 +98,7 @@ func (sc *scenario) mend(w *World) {
 func (sc *scenario) heal(w *World) {
 	w.store.away, w.store.refuses, w.store.hides, w.store.losesReplies = false, false, false, false
 	for _, s := range w.servers {
-		s.denied, s.slowWire = false, 0
+		s.denied, s.slowWire, s.applyTakes = false, 0, 0
 		if s.doomed {
 			continue
 		}

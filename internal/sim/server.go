@@ -89,6 +89,11 @@ type server struct {
 	logins                   []func()      // that wait for the lock of the privilege tables
 	badRow                   string        // the error that stops the applier, until a person or a copy repairs the data
 	disk                     disk
+	applyTakes               time.Duration // for each transaction, 0 while the applier is quick
+	commitDelay              topology.CommitDelay
+	relaxed, unflushed       bool            // it commits without syncs; it has done so since its last flush
+	damaged                  bool            // it lost its power meanwhile
+	forgot                   vec             // what its relay log had before a power loss
 	idle                     *topology.Facts // facts of a server without a link, until it changes
 	arrivals                 func(int)       // of clients' writes, made once
 }
@@ -134,6 +139,9 @@ func (s *server) up() bool { return s.alive && !s.frozen }
 // kill ends the process like kill -9, or with its whole host.
 func (s *server) kill(host bool) {
 	if !s.alive {
+		if host && !s.gone {
+			s.losePower()
+		}
 		s.gone = s.gone || host
 		s.endRewind()
 		return
@@ -180,9 +188,9 @@ func (s *server) end(host bool) {
 	if s.link != nil {
 		s.link.disconnect()
 		s.link.applying, s.link.awaits = false, false
-		if host && s.w.opts.Break == BreakSync {
-			s.link.forgetTail()
-		}
+	}
+	if host {
+		s.losePower()
 	}
 	if c := s.clone; c != nil && c.state == topology.CloneInProgress {
 		c.fail("the server was restarted")
@@ -213,7 +221,7 @@ func (s *server) boots() {
 	s.alive, s.frozen, s.gone, s.byHand, s.unchecked = true, false, false, false, false
 	s.boot++
 	s.closed, s.offline, s.sourceSync, s.replicaSync, s.acks = !s.bootsOpen, false, false, false, 1
-	s.startedAt = s.w.wall()
+	s.startedAt, s.commitDelay, s.relaxed, s.unflushed = s.w.wall(), topology.CommitDelay{}, false, false
 	s.receipts = [maxServers]int{}
 	if l := s.link; l != nil {
 		l.heard, l.ioOn, l.sqlOn, l.ioErr = -1, true, true, ""
@@ -348,6 +356,7 @@ func (s *server) facts() *topology.Facts {
 	f := topology.Facts{
 		UUID: uuids[s.origin], Version: "9.7.4", ServerID: uint32(s.id + 1), ReadOnly: s.closed, SuperReadOnly: s.closed, Offline: s.offline,
 		Executed: s.executedSet.gtids(s.executed, vec{}), ReplicaSemiSync: s.replicaSync,
+		Process: s.process(), Settings: s.settings(), CommitDelay: s.commitDelay,
 		Partial: s.partial, Uptime: topology.Duration((s.w.wall() - s.startedAt).Truncate(time.Second)),
 		Source: topology.SourceSemiSync{Installed: true, Enabled: s.sourceSync, On: s.sourceSync, Clients: clients, Waiting: len(s.waiting), Acks: s.acks},
 	}
@@ -381,6 +390,7 @@ func (s *server) facts() *topology.Facts {
 
 func sameIdle(a, b *topology.Facts) bool {
 	return a.ReadOnly == b.ReadOnly && a.Offline == b.Offline && a.ReplicaSemiSync == b.ReplicaSemiSync && a.Source == b.Source && a.AsleepEvents == b.AsleepEvents && a.LoginsHeldBy == b.LoginsHeldBy && a.WritesHeldBy == b.WritesHeldBy && a.Uptime == b.Uptime &&
+		a.Process == b.Process && a.CommitDelay == b.CommitDelay && a.Settings["sync_binlog"] == b.Settings["sync_binlog"] &&
 		a.Executed.Equal(b.Executed) && a.ConnectionsFull == b.ConnectionsFull && slices.Equal(a.Replicas, b.Replicas) && slices.Equal(a.Partial, b.Partial)
 }
 

@@ -185,6 +185,7 @@ func (x *simWatcher) lead(termNo int) {
 			x.w.afterNumber(pause, p.wakes, x.ticket)
 			p.pause()
 		}
+		controller.Resign(&term{})
 	})
 }
 

@@ -82,7 +82,7 @@ func (t *story) served(within time.Duration, since string) {
 		if w.product().Chain.Policy.Rebuild == topology.RebuildNever && !w.canAcknowledge() {
 			return // all others are quarantined, and people are to rebuild them
 		}
-		if w.unapplied() {
+		if w.unapplied() || w.waitsForPerson() {
 			return // what is in no other server's data may have been acknowledged: people decide
 		}
 		t.wait(200 * time.Millisecond)

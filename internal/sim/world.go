@@ -18,42 +18,44 @@ const Product = "shop"
 // World is one run.
 type World struct {
 	clock
-	rng        *rand.Rand
-	opts       Options
-	servers    []*server
-	watchers   []*simWatcher
-	raft       *raft
-	store      *store
-	followers  []*follower
-	clients    []*client
-	writes     []*write
-	mended     bool          // the faults are over
-	doomed     uint32        // the nodes that are broken permanently
-	tidied     time.Duration // when people last looked after things
-	lasting    time.Duration // until when some fault lasts
-	skewed     bool          // the watchers' clocks differ
-	policyName string
-	beats      time.Duration                // between write probes
-	saved      [maxServers]topology.GTIDSet // errant transactions, by the server that held them
-	unread     []map[string]topology.Sighting
-	slab       []write       // where the next ones are taken from
-	cut        [nodes]uint32 // by sender, a bit for each receiver that it cannot reach
-	kept       []keptRequest // statements that a cut network still holds
-	quiet      bool          // clients have stopped writing
-	disturbed  time.Duration // when anything but writes last happened
-	starts     int           // of servers
-	oracle     oracle
-	stats      Stats
-	owners     int // counts the terms that had sessions
-	replies    int // counts those with views
-	points     int // of promotions, see Options.at
-	ambushes   []ambush
-	origins    int           // how many of uuids are in use, 0 while they are not counted
-	stories    []*proc       // see story
-	untold     int           // how many of them go on
-	lull       int           // how many of them want clients to write little
-	leapt      time.Duration // by the clocks on the wall, see leap
-	alone      bool          // there is only one fault
+	rng         *rand.Rand
+	opts        Options
+	servers     []*server
+	watchers    []*simWatcher
+	raft        *raft
+	store       *store
+	followers   []*follower
+	clients     []*client
+	writes      []*write
+	mended      bool          // the faults are over
+	doomed      uint32        // the nodes that are broken permanently
+	tidied      time.Duration // when people last looked after things
+	lasting     time.Duration // until when some fault lasts
+	skewed      bool          // the watchers' clocks differ
+	policyName  string
+	unsynced    bool // no server syncs its relay log
+	maxApplyLag topology.Duration
+	beats       time.Duration                // between write probes
+	saved       [maxServers]topology.GTIDSet // errant transactions, by the server that held them
+	unread      []map[string]topology.Sighting
+	slab        []write       // where the next ones are taken from
+	cut         [nodes]uint32 // by sender, a bit for each receiver that it cannot reach
+	kept        []keptRequest // statements that a cut network still holds
+	quiet       bool          // clients have stopped writing
+	disturbed   time.Duration // when anything but writes last happened
+	starts      int           // of servers
+	oracle      oracle
+	stats       Stats
+	owners      int // counts the terms that had sessions
+	replies     int // counts those with views
+	points      int // of promotions, see Options.at
+	ambushes    []ambush
+	origins     int           // how many of uuids are in use, 0 while they are not counted
+	stories     []*proc       // see story
+	untold      int           // how many of them go on
+	lull        int           // how many of them want clients to write little
+	leapt       time.Duration // by the clocks on the wall, see leap
+	alone       bool          // there is only one fault
 
 	hash    uint64
 	text    *strings.Builder // the trace, when it is wanted
@@ -85,6 +87,8 @@ type Options struct {
 	Policy string
 	// Rewind has every server run "failoverd rewind" before it starts. Without it the seed decides.
 	Rewind bool
+	// Unsynced has no server sync its relay log, and FlowControl gives the policy a maxApplyLag. Without them the seed decides.
+	Unsynced, FlowControl bool
 	// Scenario overrides the one that the seed would choose.
 	Scenario string
 
@@ -102,6 +106,8 @@ type Stats struct {
 	Rewinds int
 	// Kills counts the servers that a guard killed, Restores those that got their data from a backup.
 	Kills, Restores int
+	// Throttles counts how often commits began to be delayed, Relaxed how often a drain went without syncs.
+	Throttles, Relaxed int
 	// Waits counts the runs that end waiting for a server.
 	Waits     int
 	Simulated time.Duration
@@ -259,6 +265,7 @@ func (w *World) fail(format string, args ...any) {
 // chain builds the servers: a is the master, b the candidate, c the slave, d the dump slave.
 func (w *World) chain() topology.Chain {
 	policy, place := w.policy()
+	policy.MaxApplyLag = w.maxApplyLag
 	chain := topology.Chain{Product: Product, Policy: policy, Mode: topology.Auto, Epoch: 1}
 	seats := []topology.Seat{topology.Master, topology.Candidate, topology.Slave, topology.Dump}
 	if strings.HasPrefix(w.policyName, "two servers") {

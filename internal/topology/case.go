@@ -38,6 +38,10 @@ type Case struct {
 	Guarded []string `json:"guarded,omitempty"`
 	// Overwrite is the server whose data a person wants replaced, even if it is foreign.
 	Overwrite string `json:"overwrite,omitempty"`
+	// CaughtUp names, by server, the process of a restarted acker that the leader has seen to catch up with the master.
+	CaughtUp map[string]string `json:"caughtUp,omitempty"`
+	// Promoting says that the open plan may have opened a server which the journal does not have as the master yet.
+	Promoting bool `json:"promoting,omitempty"`
 }
 
 // ViewTooOld is the age from which a view is not a witness any more.
@@ -353,6 +357,12 @@ func (s *seen) contacts(watchers int) string {
 
 // Up says that some watcher can talk to the named server.
 func (p *Assessment) Up(name string) bool { return p.seen[name].up() }
+
+// Answers says that no watcher has just lost the named server, so that a statement for it is not likely to hang.
+func (p *Assessment) Answers(name string) bool {
+	s := p.seen[name]
+	return s.up() && (s.missed() == 0 || s.missed() < p.quorum() && s.unanswered > 2*p.Chain.Policy.DeadAfter)
+}
 
 // Alive says that some watcher has a sign of life of the named server.
 func (p *Assessment) Alive(name string) bool {

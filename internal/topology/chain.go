@@ -66,6 +66,14 @@ type Server struct {
 	Suspect *Suspicion `json:"suspect,omitempty" yaml:"-"`
 	// LinkTLS is what its last encrypted link had. A master and a clone have no link to keep that in.
 	LinkTLS LinkTLS `json:"linkTLS,omitzero" yaml:"-"`
+	// Process is the run of mysqld that has everything which this server acknowledged. Unsynced says that some of that may be in
+	// memory alone. See Vouches.
+	Process  string `json:"process,omitempty" yaml:"-"`
+	Unsynced bool   `json:"unsynced,omitempty" yaml:"-"`
+	// Relaxed is the run of mysqld that a failover lets commit without syncs, empty when all that it executed is on disk.
+	Relaxed string `json:"relaxed,omitempty" yaml:"-"`
+	// CommitDelay is what a person has set there. A throttle ends with that.
+	CommitDelay CommitDelay `json:"commitDelay,omitzero" yaml:"-"`
 }
 
 // Preference is a person's word on promoting a server.
@@ -83,6 +91,7 @@ func (s Server) WithFindingsOf(known Server) Server {
 	s.Doubt, s.Harmless, s.Real, s.CloneMark = known.Doubt, known.Harmless, known.Real, known.CloneMark
 	s.Restoring = known.Restoring
 	s.Barred, s.Suspect, s.LinkTLS = known.Barred, known.Suspect, known.LinkTLS
+	s.Process, s.Unsynced, s.Relaxed, s.CommitDelay = known.Process, known.Unsynced, known.Relaxed, known.CommitDelay
 	return s
 }
 
@@ -128,6 +137,10 @@ type Policy struct {
 	// master waits for. When fewer can, it waits for those that there are, at least one.
 	Ackers []Seat `json:"ackers,omitempty" yaml:"ackers"`
 	Acks   int    `json:"acks,omitempty" yaml:"acks"`
+	// SyncRelayLog demands sync_relay_log = 1 of the ackers, so that an acknowledged write is on two disks.
+	SyncRelayLog bool `json:"syncRelayLog,omitempty" yaml:"syncRelayLog"`
+	// MaxApplyLag is how far the candidate's applier may fall behind before the master's commits are delayed; 0 for no limit.
+	MaxApplyLag Duration `json:"maxApplyLag,omitempty" yaml:"maxApplyLag"`
 	// Rebuild says what becomes of a server in quarantine.
 	Rebuild RebuildMode `json:"rebuild,omitempty" yaml:"rebuild"`
 	// WriteProbe is the time between two commits of each watcher to a heartbeat

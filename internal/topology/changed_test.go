@@ -134,6 +134,9 @@ var changedCases = []struct {
 	{"only a non-acker hears it", RuleMasterSilent, "a", together(frozenFor(3*time.Second), unheardAt("d", 0))},
 	{"its acker hears it", RuleMasterSeenByReplicas, "a", together(frozenFor(3*time.Second), unheardAt("b", 0))},
 
+	{"left relaxed by a failover", RuleServerRelaxed, "c", together(unsynced, listed("c", func(s *Server) { s.Relaxed = "first" }))},
+	{"a minute to execute", RuleFailoverSlow, "b", drains("b", time.Minute)},
+
 	{"no plugin at the master", RuleMasterUnfit, "a", set("a", "rpl_semi_sync_source_enabled", "-")},
 	{"no plugin at any replica", RuleMasterUnfit, "a",
 		together(set("bcd", "rpl_semi_sync_replica_enabled", "-"), at("a", func(f *Facts) { f.Source = SourceSemiSync{} }))},

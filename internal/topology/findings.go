@@ -16,6 +16,10 @@ type ServerFindings struct {
 	Barred  Role       `json:"barred,omitempty"`
 	Suspect *Suspicion `json:"suspect,omitempty"`
 	LinkTLS LinkTLS    `json:"linkTLS,omitzero"`
+
+	Process     string      `json:"process,omitempty"`
+	Unsynced    bool        `json:"unsynced,omitempty"`
+	CommitDelay CommitDelay `json:"commitDelay,omitzero"`
 }
 
 // Findings returns them, and whether the journal lacks any.
@@ -25,8 +29,13 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 		if e.facts == noFacts {
 			continue
 		}
-		was := ServerFindings{Barred: e.server.Barred, LinkTLS: e.server.LinkTLS}
-		now := ServerFindings{LinkTLS: was.LinkTLS}
+		was := ServerFindings{Barred: e.server.Barred, LinkTLS: e.server.LinkTLS,
+			Process: e.server.Process, Unsynced: e.server.Unsynced, CommitDelay: e.server.CommitDelay}
+		now := ServerFindings{LinkTLS: was.LinkTLS, CommitDelay: was.CommitDelay}
+		now.Process, now.Unsynced = p.receipts(*e.server, *e.facts)
+		if e.facts.Process != "" && e.facts.CommitDelay.Throttle() == 0 { // watchers of earlier releases tell neither
+			now.CommitDelay = e.facts.CommitDelay
+		}
 		for _, u := range e.unmet {
 			now.Barred |= u.Bars
 		}

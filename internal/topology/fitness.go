@@ -107,6 +107,8 @@ func (f *Fitness) suspicion(e *examined, hops int) *Suspicion {
 		return nil
 	case e.server.Suspect != nil:
 		return e.server.Suspect
+	case e.server.RelaxedDoubt(e.facts.Process) != nil:
+		return e.server.RelaxedDoubt(e.facts.Process)
 	case e.joinsWithBurned():
 		return &Suspicion{Why: "it was outside the inventory when the chain took transactions back, and may have their rows"}
 	case e.facts.Link == nil:

@@ -24,7 +24,7 @@ var breaches = map[string]change{
 	"semi-sync-replica":    set("b", "rpl_semi_sync_replica_enabled", "-"),
 	"sync-binlog":          set("b", "sync_binlog", "1000"),
 	"flush-log-at-commit":  set("b", "innodb_flush_log_at_trx_commit", "2"),
-	"sync-relay-log":       set("b", "sync_relay_log", "10000"),
+	"sync-relay-log":       together(set("b", "sync_relay_log", "10000"), func(c *Case) { c.Chain.Policy.SyncRelayLog = true }),
 	"relay-log-recovery":   set("b", "relay_log_recovery", "ON"),
 	"semi-sync-lossless":   together(set("ab", "rpl_semi_sync_source_timeout", "10000"), at("b", func(f *Facts) { f.Source.Enabled = true })),
 	"binlog-error-action":  set("b", "binlog_error_action", "IGNORE_ERROR"),

@@ -9,7 +9,7 @@ func (p *Assessment) lastHeir() *seen {
 	}
 	able := 0
 	for _, acker := range p.Chain.Ackers {
-		if a := p.seen[acker]; a != nil && a.up() && p.Sound(acker) && !p.Fails(acker, ReqHasData) {
+		if a := p.seen[acker]; a != nil && a.up() && p.Sound(acker) && !p.Fails(acker, ReqHasData) && p.vouches(acker) {
 			able++
 		}
 	}

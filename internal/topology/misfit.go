@@ -123,6 +123,10 @@ func (p Policy) misfit() *Misfit {
 		return ofField("killAfter", "%s is below %s", p.KillAfter, defaultKillAfter)
 	case p.VerifyEvery != 0 && p.VerifyEvery < Duration(time.Minute):
 		return ofField("verifyEvery", "%s is below 1m", p.VerifyEvery)
+	case p.MaxApplyLag != 0 && p.MaxApplyLag < Duration(time.Second):
+		return ofField("maxApplyLag", "%s is below 1s, the time between two looks", p.MaxApplyLag)
+	case p.SyncRelayLog && p.Durability == Async:
+		return ofField("syncRelayLog", "is about ackers, and with durability async there are none")
 	case p.HoldDown < 0:
 		return ofField("holdDown", "%s is negative", p.HoldDown)
 	case p.MaxLoss < 0:

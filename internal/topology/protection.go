@@ -5,7 +5,7 @@ import "fmt"
 // Protection says whether every write that is acknowledged now would survive the loss of the master, and if not, what
 // is missing. It is a proof from recent facts: what is unknown or old does not count.
 func (p *Assessment) Protection() (protected bool, why string) {
-	for _, gap := range []func() string{p.masterWaits, p.clientsAccountedFor, p.ackersProved, p.rolesMet} {
+	for _, gap := range []func() string{p.masterWaits, p.clientsAccountedFor, p.ackersProved, p.ackersVouch, p.rolesMet} {
 		if why := gap(); why != "" {
 			return false, why
 		}

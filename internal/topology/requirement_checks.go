@@ -61,6 +61,11 @@ func not(fault string, has func(*Facts) bool) check {
 	})
 }
 
+// demanded is met wherever the policy does not ask for it.
+func demanded(by func(Policy) bool, c check) check {
+	return check{func(s subject) bool { return !by(s.fitness.chain.Policy) || c.met(s) }, c.found}
+}
+
 // whileWaiting holds for a server whose commits wait for acknowledgements.
 func whileWaiting(all ...check) check {
 	return lacks(func(s subject) string {

@@ -56,6 +56,9 @@ var doctorRequirements = []Requirement{
 	{Name: "acker-zone",
 		Why:  "an acknowledged write should be in two zones",
 		Mend: "change the seats or the key ackers, so that the ackers are outside the master's zone"},
+	{Name: "standby-acker",
+		Why:  "MySQL hears a new acker only after a second, and one that is connected already at once",
+		Mend: "name more seats in the key ackers than acks asks for"},
 
 	// What adopt finds.
 	{Name: "one-master", Error: true,

@@ -83,8 +83,18 @@ const AckerBehind = 1000
 
 // behind says that so much that the master committed has not reached the server.
 func (p *Assessment) behind(s *seen) bool {
-	mf := p.masterFacts()
-	return mf != nil && s.facts != nil && mf.Executed.Minus(s.facts.Held()).Count() > AckerBehind
+	return p.masterFacts() != nil && p.Lags(s.server.Name, p.master.Name)
+}
+
+// Lags says that the named server has much still to receive of what the other one has executed, so that
+// commits there would wait for it. What a busy server executes between the two looks does not count.
+func (p *Assessment) Lags(name, other string) bool {
+	s, o := p.seen[name], p.seen[other]
+	if s == nil || o == nil || s.facts == nil || o.facts == nil {
+		return false
+	}
+	between := 2 * float64(o.facts.Rate) * min(max(s.factsAge-o.factsAge, 0), looksTooOld).Std().Seconds()
+	return o.facts.Executed.Minus(s.facts.Held()).Count() > AckerBehind+int64(between)
 }
 
 // ackerPatience is how long failoverd waits for a silent acker. It is much shorter than DeadAfter, because writes stall

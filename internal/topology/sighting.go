@@ -95,6 +95,12 @@ type Facts struct {
 	// Uptime is how long the server process has run, by the server's own clock; 0 when
 	// it is not known.
 	Uptime Duration `json:"uptime,omitempty"`
+	// Process tells this run of mysqld from every other. It is only compared for equality.
+	Process string `json:"process,omitempty"`
+	// Rate is how many transactions a second the server has executed of late: see Pace.
+	Rate int `json:"rate,omitempty"`
+	// CommitDelay is its present setting, a person's or a throttle.
+	CommitDelay CommitDelay `json:"commitDelay,omitzero"`
 	// Partial names each filter or setting that keeps transactions, or parts of them, out
 	// of this server's data or out of its binary log; empty when it holds and passes on all.
 	Partial []string `json:"partial,omitempty"`
@@ -234,7 +240,9 @@ type Link struct {
 	// Behind is how much older the transaction that is being executed is than the newest
 	// that was received, both by the clock of the server that committed them.
 	Behind Duration `json:"behind,omitempty"`
-	TLS    LinkTLS  `json:"tls,omitzero"`
+	// Drain is how long the applier would need for what was received: see Pace.
+	Drain Duration `json:"drain,omitempty"`
+	TLS   LinkTLS  `json:"tls,omitzero"`
 	// Idle says that the receiver is stopped and the applier works at no transaction.
 	Idle bool `json:"idle,omitempty"`
 	// Drift says how the link differs from the configuration, such as "its password is refused"; empty when it does not.

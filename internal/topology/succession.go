@@ -101,7 +101,7 @@ func (p *Assessment) drawback(s *seen) int {
 		late,   // its applier may go on when it is started again
 		failed, // it could not be made ready a moment ago
 		!p.WrittenAtReplicas().Common(s.facts.Held()).Empty(),
-		p.weak(name, AsMaster) != nil,
+		p.weak(name, AsMaster) != nil && s.server.Relaxed == "",
 		p.Reusable(name), // it has to take GTIDs out of use first, which takes a moment longer
 	}
 	if i := slices.Index(worstFirst, true); i >= 0 {
@@ -144,6 +144,10 @@ func (p *Assessment) tooFewToRevoke() string {
 	if why == "" {
 		return ""
 	}
+	if len(p.Restarted()) > 0 {
+		return fmt.Sprintf("%s. Start %s again: its disk has them. Or see what going on would lose: \"failoverd failover %s --accept-data-loss --dry-run\"",
+			why, p.master.Name, p.Chain.Product)
+	}
 	return fmt.Sprintf("%s. It waits for them. If one of them will never run again: \"failoverd dead %s SERVER --reason TEXT\"; or run \"failoverd failover %s --accept-data-loss --reason TEXT\"", why, p.Chain.Product, p.Chain.Product)
 }
 
@@ -158,6 +162,9 @@ func (p *Assessment) awaited() string {
 	}
 	if len(p.Chain.Ackers)-len(absent) >= need {
 		return ""
+	}
+	if restarted := p.Restarted(); len(restarted) == len(absent) {
+		return fmt.Sprintf("acknowledged writes may be at %s alone, for acker %s %s", p.master.Name, restarted[0], p.seen[restarted[0]].server.Unvouched())
 	}
 	return fmt.Sprintf("acknowledged writes may be at %s alone: %d of %d ackers must answer", strings.Join(absent, ", "), need, len(p.Chain.Ackers))
 }
@@ -174,6 +181,8 @@ func (p *Assessment) absent(acker string) string {
 		return s.contacts(p.Watchers)
 	case p.Fails(acker, ReqHasData):
 		return p.failed(acker, ReqHasData).Found
+	case !p.vouches(acker):
+		return "it " + s.server.Unvouched()
 	}
 	return ""
 }

@@ -26,6 +26,8 @@ type advance struct {
 	Silence      topology.Duration `json:"silence,omitempty"`
 	Signs        string            `json:"signs,omitempty"`
 	Behind       topology.Duration `json:"behind,omitempty"`
+	Drain        topology.Duration `json:"drain,omitempty"`
+	Rate         int               `json:"rate,omitempty"`
 	Waiting      int               `json:"waiting,omitempty"`
 	HeartbeatLag topology.Duration `json:"heartbeatLag,omitempty"`
 	Uptime       topology.Duration `json:"uptime,omitempty"`
@@ -82,10 +84,10 @@ func advanceOf(was, now *topology.Facts) *advance {
 	if was == nil {
 		return nil
 	}
-	p := &advance{Executed: now.Executed.Minus(was.Executed), Waiting: now.Source.Waiting, HeartbeatLag: now.HeartbeatLag, Uptime: now.Uptime}
+	p := &advance{Executed: now.Executed.Minus(was.Executed), Waiting: now.Source.Waiting, HeartbeatLag: now.HeartbeatLag, Uptime: now.Uptime, Rate: now.Rate}
 	if now.Link != nil && was.Link != nil {
 		p.Received = now.Link.Received.Minus(was.Link.Received)
-		p.Silence, p.Signs, p.Behind = now.Link.Silence, now.Link.Signs, now.Link.Behind
+		p.Silence, p.Signs, p.Behind, p.Drain = now.Link.Silence, now.Link.Signs, now.Link.Behind, now.Link.Drain
 	}
 	if !reflect.DeepEqual(p.since(was), now) {
 		return nil
@@ -97,8 +99,10 @@ func advanceOf(was, now *topology.Facts) *advance {
 func (p *advance) since(was *topology.Facts) *topology.Facts {
 	now := *was
 	now.Executed, now.Source.Waiting, now.HeartbeatLag, now.Uptime = was.Executed.Union(p.Executed), p.Waiting, p.HeartbeatLag, p.Uptime
+	now.Rate = p.Rate
 	if was.Link != nil {
 		link := *was.Link
+		link.Drain = p.Drain
 		link.Received, link.Silence, link.Signs, link.Behind = link.Received.Union(p.Received), p.Silence, p.Signs, p.Behind
 		now.Link = &link
 	}

@@ -60,5 +60,8 @@ func (m *Controller) NextTick(usual time.Duration) time.Duration {
 	if m.hurries {
 		return min(usual, guardedEvery)
 	}
+	if m.flow.Delay > 0 {
+		return min(usual, flowEvery)
+	}
 	return usual
 }

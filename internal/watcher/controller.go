@@ -73,6 +73,10 @@ type Controller struct {
 	donorSoughtAt time.Time
 	silentSince   time.Time // of a master with a guard, zero while it answers
 	hurries       bool      // see noteSilence
+
+	debts     map[string]debt // of ackers that restarted
+	flow      flowControl
+	targetHad topology.GTIDSet // what the target of a failover had executed at failedSince
 }
 
 // guarded is what the tick that is under way judged an open plan with, for Urgent.
@@ -116,7 +120,7 @@ type Status struct {
 
 // NewController returns a controller for one product.
 func NewController(product string, around Environment, say func(Event)) *Controller {
-	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), resting: map[string]rest{}, settled: map[string]bool{}}
+	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), resting: map[string]rest{}, settled: map[string]bool{}, debts: map[string]debt{}}
 	m.setHighWater(topology.GTIDSet{})
 	m.began = m.settledAt
 	m.donorAt.Store(&m.began)
@@ -172,8 +176,11 @@ func (m *Controller) Tick(ctx context.Context) (again bool, err error) {
 	if err := m.raiseHighWater(ctx, c); err != nil {
 		return false, err
 	}
-	if noted, err := m.noteFindings(ctx, c); noted || err != nil {
+	if noted, err := m.noteFindings(ctx, c, nil); noted || err != nil {
 		return noted, err // plans are made from the chain as the journal has it
+	}
+	if v.Action != topology.Failover {
+		m.controlFlow(ctx, c, nil)
 	}
 	if err := errors.Join(m.noteUUIDs(ctx, c), m.noteEvents(ctx, c), m.noteStale(ctx, c)); err != nil {
 		return false, err

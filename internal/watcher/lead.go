@@ -123,6 +123,7 @@ const (
 // with the term or with the product.
 func (w *Watcher) think(term context.Context, controller *Controller, wake chan struct{}, loop *stall.Loop) {
 	defer loop.End()
+	defer controller.Resign(context.WithoutCancel(term))
 	var waits waits
 	turn := newTurn()
 	for term.Err() == nil {

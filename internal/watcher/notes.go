@@ -8,11 +8,15 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // noteFindings keeps in the journal what must outlast the facts that showed it, and says whether the chain changed.
-func (m *Controller) noteFindings(ctx context.Context, c *topology.Assessment) (noted bool, err error) {
+func (m *Controller) noteFindings(ctx context.Context, c *topology.Assessment, open *promote.Progress) (noted bool, err error) {
+	if c.Promoting = open != nil && open.Plan.Kind.Promotes() && open.MayHaveOpened() && !open.Opened(); !c.Promoting {
+		c.CaughtUp = m.caughtUp(ctx, c)
+	}
 	findings, news := c.Findings()
 	if !news {
 		return false, nil

@@ -21,6 +21,7 @@ type Observation struct {
 	handSince   time.Time // the last look before a person closed or stopped it, zero when none did
 	movedAt     time.Time // of the latest look that saw commits get on, or wait for an acknowledgement
 	hearing     sourceSilence
+	pace        topology.Pace
 	beatEvery   time.Duration // 0 while there are no heartbeats
 	beatSince   time.Time     // when the oldest heartbeat that is not committed was sent, zero when there is none
 }
@@ -74,6 +75,7 @@ func (o *Observation) Looked(facts *topology.Facts, began time.Time) {
 		o.movedAt = began
 	}
 	facts.Link = o.hearing.corrected(facts.Link, began)
+	facts = o.paced(facts, began)
 	switch apart := began.Sub(o.factsAt); {
 	case !facts.ByHand(o.facts, topology.Duration(apart), !o.handSince.IsZero()):
 		o.handSince = time.Time{}
@@ -81,6 +83,20 @@ func (o *Observation) Looked(facts *topology.Facts, began time.Time) {
 		o.handSince = o.factsAt
 	}
 	o.facts, o.factsAt, o.lookedAt, o.lookless = facts, began, began, 0
+}
+
+// paced returns the facts with what only several looks can tell. Facts may be shared, and are not changed.
+func (o *Observation) paced(facts *topology.Facts, at time.Time) *topology.Facts {
+	rate, drain := o.pace.Heed(facts, at)
+	if rate == 0 && drain == 0 {
+		return facts
+	}
+	paced := *facts
+	if paced.Rate = rate; drain > 0 {
+		link := *facts.Link
+		link.Drain, paced.Link = drain, &link
+	}
+	return &paced
 }
 
 // LookFailed notes that a look ended without facts: the server is alive, for the ping

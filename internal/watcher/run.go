@@ -31,10 +31,8 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 		}
 	}
 	if failed != "" {
-		if now := m.env.Now(); open.Plan.Kind == promote.Failover && now.Sub(m.failedSince) >= heirPatience {
-			m.resting[restKey(topology.Verdict{Rule: "target", Server: open.Plan.Target})] = rest{until: now.Add(time.Minute)}
-		}
 		c = m.look(ctx, p, true)
+		m.loseHope(c, open.Plan)
 		c.Resting = m.restingAt(c.Now)
 		m.note(c, c.Judge(), failed) // what is true now, not what it was when the plan was made
 		switch course, why := promote.Resume(c.Case, open, failed); course {
@@ -49,9 +47,10 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 			return m.leave(ctx, open, course, why)
 		}
 	}
-	if noted, err := m.noteFindings(ctx, c); noted || err != nil { // a clone takes hours, and a filter may not last as long
+	if noted, err := m.noteFindings(ctx, c, &open); noted || err != nil { // a clone takes hours, and a filter may not last as long
 		return noted, err
 	}
+	m.controlFlow(ctx, c, &open)
 	if open.Plan.Kind.Promotes() && !open.Undoing && open.Next == 0 {
 		err := m.env.Before(ctx, p)
 		if ctx.Err() != nil {
@@ -161,7 +160,7 @@ func (m *Controller) promoted(plan promote.Plan) {
 // wait notes that the plan cannot continue, and names the server that it waits for.
 func (m *Controller) wait(open promote.Progress, step promote.Step, err error) {
 	if m.failedAt != stepKey(open) {
-		m.failedSince = m.env.Now()
+		m.failedSince, m.targetHad = m.env.Now(), topology.GTIDSet{}
 	}
 	if m.failed != err.Error() || m.failedAt != stepKey(open) {
 		m.event("step waits", true, "kind", open.Plan.Kind, "step", step, "error", err)
@@ -211,6 +210,19 @@ func (m *Controller) leave(ctx context.Context, open promote.Progress, course pr
 // heirPatience is how long a failover tries to make its target ready before
 // another heir is tried, if there is one.
 const heirPatience = 10 * time.Second
+
+// loseHope lets other heirs come before the target of a failover that has failed for that long. The time counts from when
+// the target last advanced: another heir has at least as much to execute.
+func (m *Controller) loseHope(c *topology.Assessment, plan promote.Plan) {
+	switch {
+	case plan.Kind != promote.Failover:
+	case c.Missed(plan.From) && c.Advances(plan.Target, m.targetHad):
+		facts, _ := c.Facts(plan.Target)
+		m.failedSince, m.targetHad = c.Now, facts.Executed
+	case c.Now.Sub(m.failedSince) >= heirPatience:
+		m.resting[restKey(topology.Verdict{Rule: "target", Server: plan.Target})] = rest{until: c.Now.Add(time.Minute)}
+	}
+}
 
 const (
 	restAtFirst = time.Second

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -15,10 +17,33 @@ import (
 func lossFaults() []Fault {
 	busy := []Workload{Writes}
 	return []Fault{
-		{Name: "disk-lost-master-opens", What: "all servers lose their power, and the master's data directory is made anew and boots open", Promotions: one, Awaits: true,
-			Hold: 2 * time.Second, Patience: 3 * time.Minute, Workloads: busy, Begin: loseDisk},
+		{Name: "disk-lost-master-opens", What: "relay logs are synced; all servers lose their power, and the master's data directory is made anew and boots open", Promotions: one, Awaits: true,
+			Hold: 2 * time.Second, Patience: 3 * time.Minute, Workloads: busy, Begin: withSyncedRelayLogs(loseDisk)},
 		{Name: "applier-failed", What: "the candidate's applier stops with an error that lasts, then the master is killed", Promotions: one, Awaits: true,
 			Hold: 2 * time.Second, Workloads: busy, Begin: failApplier},
+	}
+}
+
+// withSyncedRelayLogs is for faults whose failover needs an acker that has restarted.
+func withSyncedRelayLogs(begin func(context.Context, *Scene) error) func(context.Context, *Scene) error {
+	return func(ctx context.Context, s *Scene) error {
+		for _, server := range s.Chain.Servers {
+			s.afterwards(func(ctx context.Context) error {
+				if server.Ended() {
+					return nil // the next faults are right with either setting
+				}
+				return server.Exec(ctx, "SET PERSIST sync_relay_log = DEFAULT")
+			})
+			if err := server.Exec(ctx, "SET PERSIST sync_relay_log = 1"); err != nil {
+				return err
+			}
+		}
+		if err := s.Await(ctx, "ackers that sync", func(p api.Product) bool {
+			return !slices.ContainsFunc(p.Servers, func(server api.Server) bool { return server.Acker && server.Unsynced })
+		}); err != nil {
+			return err
+		}
+		return begin(ctx, s)
 	}
 }
 

@@ -28,8 +28,8 @@ func serverFaults() []Fault {
 		{Name: "candidate-sql-stopped", What: "the candidate's SQL thread is stopped, then the master killed", Promotions: one, Awaits: true, Hold: 2 * time.Second, Begin: stopApplier},
 		{Name: "candidate-behind", What: "the candidate's applier is blocked for 30 s, then the master killed, then the block ends", Promotions: one, Awaits: true,
 			Hold: 2 * time.Second, Begin: lag},
-		{Name: "kill-master-and-acker", What: "master and candidate are killed at once; after 10 s the candidate returns", Promotions: one, Awaits: true,
-			Hold: 2 * time.Second, Begin: killBoth(topology.Candidate)},
+		{Name: "kill-master-and-acker", What: "relay logs are synced; master and candidate are killed at once; after 10 s the candidate returns", Promotions: one, Awaits: true,
+			Hold: 2 * time.Second, Begin: withSyncedRelayLogs(killBoth(topology.Candidate))},
 		{Name: "kill-acker-and-master", What: "master and candidate are killed at once; after 10 s the master returns", Promotions: atMostOne,
 			Hold: 10 * time.Second, Begin: killBoth(topology.Master)},
 		// The slave may take over once the candidate is proved dead; before it can, both are waited for.

@@ -164,7 +164,8 @@ func (a *session) facts(string) *result {
 	}
 	s.chain.pass()
 	settings := fmt.Sprintf(settings, s.Host, s.Port, on(s.offers), on(s.acks > 0), max(s.acks, 1))
-	status := fmt.Sprintf(status, int(time.Since(s.started).Seconds())+3600, on(s.acks > 0), s.ackers())
+	uptime := int(time.Since(s.started).Seconds()) + 3600
+	status := fmt.Sprintf(status, uptime, on(s.acks > 0), s.ackers())
 	link := make([]any, 20)
 	if s.source != nil {
 		silence := any(100_000.0) // microseconds
@@ -179,7 +180,7 @@ func (a *session) facts(string) *result {
 			0, 0, "", "", "", 0, "", 0, ""}
 	}
 	columns := append([]any{s.UUID, version, s.id, flag(s.closed), flag(s.closed), flag(s.offline), s.set(), "", settings, status, 151}, link...)
-	return row(append(columns, 0, "", "", 0, 0, nil, s.dumpThreads(), nil, nil, nil)...)
+	return row(append(columns, 0, "", "", 0, 0, nil, s.dumpThreads(), nil, nil, nil, s.id, int(s.started.Unix())+uptime)...)
 }
 
 func (s *Server) dumpThreads() string {
@@ -198,6 +199,7 @@ const (
 	settings = `{"binlog_error_action": "ABORT_SERVER", "binlog_format": "ROW", "binlog_row_metadata": "FULL", "clone_valid_donor_list": "", ` +
 		`"enforce_gtid_consistency": "ON", "event_scheduler": "ON", "gtid_mode": "ON", "innodb_flush_log_at_trx_commit": "1", "log_bin": "ON", ` +
 		`"log_replica_updates": "ON", "max_connect_errors": "1000000", "performance_schema": "ON", "relay_log_recovery": "OFF", ` +
+		`"binlog_group_commit_sync_delay": "0", "binlog_group_commit_sync_no_delay_count": "0", "replica_parallel_workers": "32", ` +
 		`"replica_exec_mode": "STRICT", "replica_net_timeout": "60", "replica_preserve_commit_order": "ON", "replica_skip_errors": "OFF", ` +
 		`"report_host": "%s", "report_port": "%d", "rpl_semi_sync_replica_enabled": "%s", ` +
 		`"rpl_semi_sync_source_enabled": "%s", "rpl_semi_sync_source_timeout": "1000000000", ` +

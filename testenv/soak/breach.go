@@ -46,7 +46,7 @@ var breaches = []breach{
 	{"semi-sync-replica", 1, byRestart("rpl_semi_sync_replica=OFF")},
 	{"sync-binlog", 1, bySetting("sync_binlog", "0", "1")},
 	{"flush-log-at-commit", 1, bySetting("innodb_flush_log_at_trx_commit", "0", "1")},
-	{"sync-relay-log", 1, bySetting("sync_relay_log", "10000", "1")},
+	{"sync-relay-log", 1, way{replicas, withPolicy("syncRelayLog: true"), "the policy demands sync_relay_log = 1"}},
 	{"relay-log-recovery", 1, byRestart("relay_log_recovery=ON")},
 	{"semi-sync-lossless", 2, bySetting("rpl_semi_sync_source_timeout", "500", "1000000000")},
 	{"binlog-error-action", 1, bySetting("binlog_error_action", "IGNORE_ERROR", "ABORT_SERVER")},

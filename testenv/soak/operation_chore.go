@@ -98,6 +98,24 @@ func (r *round) neverPromote(ctx context.Context, s *testenv.Server) error {
 	return r.edit(ctx, func(text string) string { return strings.Replace(text, "{name: "+s.Name, "{name: "+s.Name+never, 1) })
 }
 
+// withPolicy gives the product a key for the round.
+func withPolicy(key string) func(*round, context.Context, *testenv.Server) error {
+	line := "    " + key + "\n"
+	without := func(text string) string { return strings.ReplaceAll(text, line, "") }
+	return func(r *round, ctx context.Context, _ *testenv.Server) error {
+		r.afterwards(func(ctx context.Context) error { return r.edit(ctx, without) })
+		return r.edit(ctx, func(text string) string {
+			return strings.Replace(without(text), "    servers:\n", line+"    servers:\n", 1)
+		})
+	}
+}
+
+// slowApplier has a replica fall behind, with flow control on.
+func (r *round) slowApplier(ctx context.Context, s *testenv.Server) error {
+	const slow, fast = "replica_parallel_workers = 1, GLOBAL binlog_group_commit_sync_delay = 30000", "replica_parallel_workers = 16, GLOBAL binlog_group_commit_sync_delay = 0"
+	return errors.Join(withPolicy("maxApplyLag: 1s")(r, ctx, s), byApplier("SET GLOBAL "+slow, "SET GLOBAL "+fast).do(r, ctx, s))
+}
+
 // outsider only receives, as a reader of the binary log does. That is enough to acknowledge.
 func outsider(acks bool) func(*round, context.Context, *testenv.Server) error {
 	return func(r *round, ctx context.Context, source *testenv.Server) error {

@@ -20,7 +20,8 @@ var taken = []string{
 
 // member is what a server needs besides to take part in a chain, as in deploy/my.cnf.
 const member = `relay_log=relay
-sync_relay_log=1
+replica_parallel_workers=32
+loose_binlog_transaction_dependency_tracking=WRITESET
 relay_log_recovery=OFF
 replica_net_timeout=4
 max_connect_errors=1000000

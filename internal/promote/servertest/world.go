@@ -93,4 +93,5 @@ var facts = []struct {
 	{"events wake on the new master and sleep on its replicas, disabled ones stay disabled", eventsMove},
 	{"no event runs on a closed server", closedRunsNoEvents},
 	{"a waiting CREATE USER keeps all from logging in until it is let go, unacknowledged", loginsHeld},
+	{"throttles and relaxed syncs end with the process, which has a name, and a commit that waits is logged", busyServers},
 }

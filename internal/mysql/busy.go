@@ -1,0 +1,55 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"regexp"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// gtidOwner is what gtid_owned has behind each GTID: the session that commits it.
+var gtidOwner = regexp.MustCompile(`#\d+`)
+
+// Logged implements promote.Server. A GTID goes from owned to executed at once, so they are read in that order.
+func (s *Server) Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error) {
+	err = s.read(ctx, "read what is logged", s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) error {
+		var owned, executed string
+		if err := conn.QueryRowContext(ctx, ownedSQL).Scan(&owned); err != nil {
+			return err
+		}
+		if err := conn.QueryRowContext(ctx, positionSQL).Scan(&uuid, &executed); err != nil {
+			return err
+		}
+		committing, err := topology.ParseGTIDSet(gtidOwner.ReplaceAllString(owned, ""))
+		if err != nil {
+			return fmt.Errorf("gtid_owned: %w", err)
+		}
+		logged, err = topology.ParseGTIDSet(executed)
+		logged = logged.Union(committing)
+		return err
+	})
+	return uuid, logged, err
+}
+
+// SetCommitDelay implements promote.Server. It is sent several times a second to a master that may just have frozen, so it
+// waits only briefly, and its session is not killed afterwards: a setting that arrives late is seen and corrected.
+func (s *Server) SetCommitDelay(ctx context.Context, d topology.CommitDelay) error {
+	return s.read(ctx, "set commit delay", s.cfg.Timeout/8, func(ctx context.Context, conn *sql.Conn) error {
+		return exec(ctx, conn, fmt.Sprintf(commitDelaySQL, d.Micros, d.Count))
+	})
+}
+
+// SetSyncs implements promote.Server.
+func (s *Server) SetSyncs(ctx context.Context, on bool) error {
+	if !on {
+		return s.exec(ctx, "relax syncs", relaxSyncsSQL)
+	}
+	return s.change(ctx, "sync each commit", 2*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
+		if err := exec(ctx, conn, strictSyncsSQL); err != nil {
+			return err
+		}
+		return exec(ctx, conn, flushLogsSQL)
+	})
+}

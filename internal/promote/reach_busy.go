@@ -1,0 +1,126 @@
+package promote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const (
+	// levelWithin is how soon a target must execute what its source has, so that closing the source stops writes for no longer.
+	// It grows to levelAtLast: some loads have no shorter transactions.
+	levelWithin = 100 * time.Millisecond
+	levelAtLast = time.Second
+	// levelTimeout ends a switchover whose target gets on and does not catch up.
+	levelTimeout = time.Minute
+	// A switchover delays commits by firstThrottle, then twice as long each time, up to gentleThrottle. After gentleFor
+	// that limit rises by 50 ms a second, to the bound of all throttles.
+	firstThrottle  = 25 * time.Millisecond
+	gentleThrottle = 130 * time.Millisecond
+	gentleFor      = 3 * time.Second
+	// stuckAfter is how long a target may execute nothing before commits are no longer delayed for it.
+	stuckAfter = 3 * time.Second
+)
+
+// caughtUp waits until the server is level with its source. A master that is faster than the target of its switchover is
+// slowed down meanwhile; the step closed ends that, or else the controller.
+func caughtUp(ctx context.Context, s stepContext) (string, error) {
+	server, truth, err := s.ends(ctx)
+	if err != nil {
+		return "", err
+	}
+	if s.step.Server != s.plan.Target {
+		return "", server.WaitExecuted(ctx, truth.Executed, catchUpPatience)
+	}
+	info, source, err := s.named(s.step.Source)
+	if err != nil {
+		return "", err
+	}
+	var has topology.GTIDSet
+	wanted, throttle, note := truth.Executed, truth.CommitDelay.Throttle(), ""
+	for waited, still := time.Duration(0), time.Duration(0); ; {
+		within := min(levelWithin+waited/20, levelAtLast)
+		if err := server.WaitExecuted(ctx, wanted, within); !errors.Is(err, ErrNotYet) || ctx.Err() != nil {
+			return note, err
+		}
+		_, now, err := server.Position(ctx)
+		if err != nil {
+			return "", err
+		}
+		if waited, still = waited+within, still+within; !now.Equal(has) {
+			has, still = now, 0
+		}
+		if still >= catchUpPatience || waited >= levelTimeout {
+			return "", fmt.Errorf("%d transactions are still to be executed after %s; \"failoverd doctor %s\" checks the applier, "+
+				"and maxApplyLag in the inventory keeps a candidate close: %w", wanted.Minus(has).Count(), waited.Round(time.Second), s.chain.Product, ErrNotYet)
+		}
+		if next := nextThrottle(throttle, waited, still); next != throttle {
+			setting := info.CommitDelay
+			if throttle = next; next > 0 {
+				setting, note = setting.Throttled(next), fmt.Sprintf("commits at %s were delayed by up to %s", info.Name, next.Round(time.Millisecond))
+			}
+			_ = source.SetCommitDelay(ctx, setting) // without it the target may catch up all the same
+		}
+		if _, wanted, err = source.Position(ctx); err != nil {
+			return "", err
+		}
+	}
+}
+
+func nextThrottle(now, waited, still time.Duration) time.Duration {
+	switch {
+	case still >= stuckAfter:
+		return 0
+	case still > 0:
+		return now
+	}
+	limit := min(gentleThrottle+max(waited-gentleFor, 0)/20, topology.LongestThrottle)
+	return min(max(2*now, firstThrottle), max(now, limit))
+}
+
+// unthrottle gives a server the commit delay back that a person has set.
+func unthrottle(ctx context.Context, info topology.Server, server Server, facts topology.Facts) {
+	if facts.CommitDelay.Throttle() > 0 {
+		_ = server.SetCommitDelay(ctx, info.CommitDelay) // the controller does it again for as long as it sees the throttle
+	}
+}
+
+// relaxed is for the process that the journal has noted, and no other.
+func relaxed(ctx context.Context, s stepContext) (string, error) {
+	info, server, err := s.named(s.step.Server)
+	if err != nil {
+		return "", err
+	}
+	facts, err := server.Look(ctx)
+	if err != nil || facts.Process != info.Relaxed || facts.Executed.Contains(facts.Held()) {
+		return "", err
+	}
+	return "no sync for each commit until the relay log is executed", server.SetSyncs(ctx, false)
+}
+
+// durable looks after the flush: only the process that wrote without syncs can tell that all of it is on disk now.
+func durable(ctx context.Context, s stepContext) (string, error) {
+	info, server, err := s.named(s.step.Server)
+	if err != nil {
+		return "", err
+	}
+	if err := server.SetSyncs(ctx, true); err != nil {
+		return "", err
+	}
+	facts, err := server.Look(ctx)
+	if err != nil {
+		return "", err
+	}
+	s.note.Process = facts.Process
+	switch doubt := info.RelaxedDoubt(facts.Process); {
+	case doubt == nil:
+		return "", nil
+	case s.plan.Kind.Promotes() && s.plan.Loss == nil:
+		return "", errors.New(doubt.Why)
+	default:
+		return doubt.Why, nil
+	}
+}

@@ -1,0 +1,158 @@
+package rewind
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/failoverd/failoverd/internal/api"
+)
+
+// RelayLogSync brings what mysqld has written to its relay log to disk. No commit waits for that. A power loss then takes
+// only the last moment of what the server acknowledged. It stands between a guard and its Leader, to hear who is an acker.
+type RelayLogSync struct {
+	Leader
+	// Every is the interval at an acker, and while no leader answers.
+	Every time.Duration
+
+	noAcker atomic.Bool
+}
+
+// seldom is the interval at other servers: one may become an acker seconds before its guard hears of it.
+const seldom = 500 * time.Millisecond
+
+// Guard implements Leader.
+func (r *RelayLogSync) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
+	reply, err := r.Leader.Guard(ctx, ask)
+	r.noAcker.Store(err == nil && reply.NoAcker)
+	return reply, err
+}
+
+func (r *RelayLogSync) interval() time.Duration {
+	if r.noAcker.Load() {
+		return max(r.Every, seldom)
+	}
+	return r.Every
+}
+
+// Run syncs the relay log of the server in a data directory until ctx ends.
+func (r *RelayLogSync) Run(ctx context.Context, dataDir string, logger hclog.Logger) {
+	pid, failed := 0, ""
+	for ctx.Err() == nil {
+		log, err := proc.relayLogOf(pid)
+		if log == nil { // the process may be another by now
+			if pid, err = proc.serverIn(dataDir); err == nil {
+				log, err = proc.relayLogOf(pid)
+			}
+		}
+		if log != nil {
+			err = log.syncUntilClosed(ctx, r.interval)
+		}
+		if err != nil && err.Error() != failed {
+			logger.Warn("the relay log is not synced", "error", err)
+			failed = err.Error()
+		}
+		if log == nil || err != nil { // a master has none
+			rest(ctx, guardPause)
+		}
+	}
+}
+
+// relayLog is the file that a server's receiver writes to.
+type relayLog struct {
+	file *os.File
+	// theirs is the server's descriptor of it, in /proc. It leads elsewhere once the server has begun the next file.
+	theirs string
+}
+
+func (l *relayLog) syncUntilClosed(ctx context.Context, interval func() time.Duration) error {
+	defer l.file.Close()
+	own, err := l.file.Stat()
+	if err != nil {
+		return err
+	}
+	for synced := int64(0); ctx.Err() == nil; rest(ctx, interval()) {
+		now, err := os.Stat(l.theirs)
+		if err != nil || !os.SameFile(own, now) {
+			return l.file.Sync()
+		}
+		if now.Size() == synced {
+			continue
+		}
+		if err := l.file.Sync(); err != nil {
+			return err
+		}
+		synced = now.Size()
+	}
+	return nil
+}
+
+var logFileName = regexp.MustCompile(`\.\d{6,}$`)
+
+// relayLogOf finds the relay log among the files that a process writes to, nil when there is none. So it needs neither
+// my.cnf nor an account. Of several channels it takes the unnamed one, whose files have the shortest name.
+func (p processes) relayLogOf(pid int) (*relayLog, error) {
+	if pid == 0 {
+		return nil, nil
+	}
+	descriptors, err := os.ReadDir(p.path(pid, "fd"))
+	if vanished(err) {
+		return nil, nil
+	}
+	var found, name string
+	for _, d := range descriptors {
+		link := p.path(pid, "fd/"+d.Name())
+		target, err := os.Readlink(link)
+		if err == nil && logFileName.MatchString(target) && (found == "" || len(target) < len(name)) && p.writes(pid, d.Name()) && isRelayLog(link, target) {
+			found, name = link, target
+		}
+	}
+	if found == "" {
+		return nil, err
+	}
+	file, err := os.Open(found)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return &relayLog{file, found}, nil
+}
+
+// writes says that a descriptor is open for writing. The applier reads earlier files.
+func (p processes) writes(pid int, descriptor string) bool {
+	info, _ := os.ReadFile(p.path(pid, "fdinfo/"+descriptor))
+	_, flags, _ := strings.Cut(string(info), "flags:\t")
+	flags, _, _ = strings.Cut(flags, "\n")
+	mode, err := strconv.ParseInt(flags, 8, 64)
+	return err == nil && int(mode)&(os.O_WRONLY|os.O_RDWR) != 0
+}
+
+// isRelayLog goes by the flags of the file's first event, and by the name where the file is encrypted.
+func isRelayLog(path, name string) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	const magic, flagsAt = 4, 4 + 17
+	head := make([]byte, flagsAt+2)
+	if _, err := file.ReadAt(head, 0); err != nil {
+		return false
+	}
+	if bytes.Equal(head[:magic], encryptedMagic) {
+		return strings.Contains(filepath.Base(name), "relay")
+	}
+	return bytes.Equal(head[:magic], replication.BinLogFileHeader) && binary.LittleEndian.Uint16(head[flagsAt:])&replication.LOG_EVENT_RELAY_LOG_F != 0
+}

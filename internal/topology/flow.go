@@ -1,0 +1,117 @@
+package topology
+
+import (
+	"math"
+	"time"
+)
+
+// CommitDelay is how long a server holds each group of commits back before it syncs its binary log.
+type CommitDelay struct {
+	// Micros is binlog_group_commit_sync_delay, Count binlog_group_commit_sync_no_delay_count.
+	Micros int `json:"micros,omitempty"`
+	Count  int `json:"count,omitempty"`
+}
+
+// throttleMark are the last two digits of every delay that failoverd sets. Any leader knows a throttle by them, whoever
+// set it and whenever the statement arrived, and does not take it for a person's setting.
+const throttleMark = 37
+
+// LongestThrottle bounds the delay of a commit. It is well below every timeout that judges a master.
+const LongestThrottle = 500 * time.Millisecond
+
+// Throttled is the setting that delays commits by about so long, and no less than a person has set.
+func (d CommitDelay) Throttled(by time.Duration) CommitDelay {
+	micros := min(max(int(min(by, LongestThrottle).Microseconds()), d.Micros), int(time.Second.Microseconds())-100)
+	return CommitDelay{Micros: micros/100*100 + throttleMark}
+}
+
+// Throttle is by how much failoverd delays commits with this setting, 0 when it is a person's.
+func (d CommitDelay) Throttle() time.Duration {
+	if d.Micros%100 != throttleMark {
+		return 0
+	}
+	return time.Duration(d.Micros) * time.Microsecond
+}
+
+// Paced is the candidate that flow control holds within MaxApplyLag, with its facts and their age. The facts are nil
+// when slower commits would be of no use, or failoverd is not to act.
+func (p *Assessment) Paced() (*Facts, Duration) {
+	candidate, _ := p.Chain.At(Candidate)
+	s, mf := p.seen[candidate.Name], p.masterFacts()
+	switch {
+	case p.Chain.Policy.MaxApplyLag == 0 || p.Chain.Mode != Auto || p.Chain.Paused(p.Now):
+	case mf == nil || !mf.Open() || candidate.Standing != In || !s.recent() || !p.follows(s, p.master):
+	case s.facts.Link.IO == On && s.facts.Link.SQL == On && !s.delayed():
+		return s.facts, s.factsAge
+	}
+	return nil, 0
+}
+
+// Flow finds the commit delay that holds a candidate within a lag. Clients wait for their commits, so the master's rate
+// falls as the delay grows, by a factor that depends on how many there are. Flow therefore scales the delay by the ratio
+// of the master's rate to the one that it should have.
+type Flow struct {
+	// Delay is what the master should have now, 0 for none.
+	Delay time.Duration
+	// Stuck says that the candidate has work and does not get on. Nothing is delayed for it.
+	Stuck bool
+
+	samples []flowSample // of the last flowWindow, oldest first
+	movedAt time.Time
+}
+
+type flowSample struct {
+	at                 time.Time
+	received, executed int64
+}
+
+const (
+	// flowWindow is what rates are measured over.
+	flowWindow = 900 * time.Millisecond
+	// flowStuckAfter is how long a candidate may execute nothing before it is given up.
+	flowStuckAfter = 3 * time.Second
+	// flowUnit stands for what a commit takes without a delay: scaling begins from it, and ends there.
+	flowUnit = 4 * time.Millisecond
+	// flowHorizon is the least time in which a difference from the aim is made up for.
+	flowHorizon = 2 * time.Second
+)
+
+// Heed takes a look at the candidate, and when that was. It aims at half of the limit, which leaves room for bursts.
+func (f *Flow) Heed(candidate *Facts, at time.Time, limit time.Duration) {
+	now := flowSample{at, candidate.Held().Count(), candidate.Executed.Count()}
+	if len(f.samples) == 0 || now.executed < f.samples[0].executed {
+		*f = Flow{samples: []flowSample{now}, movedAt: at}
+		return
+	}
+	last := f.samples[len(f.samples)-1]
+	if at.Sub(last.at) < flowWindow/8 { // the same look again
+		return
+	}
+	pending := now.received - now.executed
+	if now.executed > last.executed || pending == 0 {
+		f.movedAt = at
+	}
+	for f.samples = append(f.samples, now); at.Sub(f.samples[1].at) >= flowWindow; {
+		f.samples = f.samples[1:]
+	}
+	first := f.samples[0]
+	received, executed, window := float64(now.received-first.received), float64(now.executed-first.executed), at.Sub(first.at).Seconds()
+	if f.Stuck = at.Sub(f.movedAt) >= flowStuckAfter; f.Stuck || received == 0 && pending == 0 {
+		f.Delay = 0
+		return
+	}
+	if executed == 0 {
+		return
+	}
+	lag, aim := float64(pending)/executed*window, limit.Seconds()/2
+	if f.Delay == 0 && (lag < aim || candidate.Link.Behind.Std() < limit/8) { // the few transactions of a quiet master give no rate
+		return
+	}
+	wanted := executed * min(max(1+(aim-lag)/max(flowHorizon, limit).Seconds(), 0.5), 2)
+	if lag < aim/8 { // a candidate that waits for work could do more than it does
+		wanted = max(wanted, 1.5*executed)
+	}
+	// Each look shows the effect of the last changes only in part, so it makes up for a part of the difference.
+	factor := math.Pow(min(max(received/wanted, 0.25), 4), min(at.Sub(last.at).Seconds()/window, 1))
+	f.Delay = min(max(time.Duration(float64(f.Delay+flowUnit)*factor)-flowUnit, 0), LongestThrottle)
+}

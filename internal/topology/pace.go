@@ -1,0 +1,113 @@
+package topology
+
+import (
+	"fmt"
+	"time"
+)
+
+// Pace measures how fast a server executes transactions, from one watcher's looks and by that watcher's clock.
+type Pace struct {
+	at       time.Time // of the look that the next rate is measured from
+	executed int64
+	held     GTIDSet
+	rate     float64   // transactions a second, of late
+	flatOut  float64   // the same, over the latest looks between which the applier always had work
+	movedAt  time.Time // of the latest look that saw the applier get on, or have nothing to do
+}
+
+// paceWindow is the shortest time that a rate is measured over: commits come in groups.
+const paceWindow = 700 * time.Millisecond
+
+// Heed takes the facts of a look, and returns Facts.Rate and Link.Drain for them.
+func (p *Pace) Heed(f *Facts, at time.Time) (rate int, drain Duration) {
+	executed, held := f.Executed.Count(), f.Held()
+	pending := held.Count() - executed
+	if executed != p.executed || pending == 0 || p.movedAt.IsZero() {
+		p.movedAt = at
+	}
+	switch apart := at.Sub(p.at); {
+	case p.at.IsZero() || executed < p.executed:
+		*p = Pace{at: at, executed: executed, held: held, movedAt: at}
+	case apart >= paceWindow:
+		p.rate = float64(executed-p.executed) / apart.Seconds()
+		if p.rate > 0 && !f.Executed.Contains(p.held) {
+			p.flatOut = smoothed(p.flatOut, p.rate)
+		}
+		p.at, p.executed, p.held = at, executed, held
+	}
+	if pending == 0 {
+		return int(p.rate), 0
+	}
+	return int(p.rate), max(p.drain(pending, f.Link.Behind), Duration(at.Sub(p.movedAt))) // a long transaction may take as long again
+}
+
+// drain goes by the rate of an applier that has work all the time. One that keeps up could be faster than it is, and needs
+// about as long as the master did.
+func (p *Pace) drain(pending int64, behind Duration) Duration {
+	rate := p.flatOut
+	if rate == 0 || behind < Duration(paceWindow) {
+		rate = max(rate, p.rate)
+	}
+	if rate == 0 {
+		return behind
+	}
+	drain := Duration(min(float64(pending)/rate, unheard.Seconds()) * float64(time.Second))
+	if behind < Duration(paceWindow) && rate == p.rate {
+		return min(drain, 2*behind)
+	}
+	return drain
+}
+
+func smoothed(was, now float64) float64 {
+	if was == 0 {
+		return now
+	}
+	return (2*was + now) / 3
+}
+
+// promotionTime is what a failover takes besides the drain, from the death of mysqld to the first write (docs/figures.md).
+const promotionTime = Duration(200 * time.Millisecond)
+
+// FailoverTime is for about how long writes would stop if mysqld at the master died now, and the server that most of it
+// is spent on. The server is empty when no failover is possible, or when its facts are not recent.
+func (p *Assessment) FailoverTime() (took Duration, server string) {
+	heir, _ := p.heir()
+	if heir == nil || !heir.recent() || heir.facts.Link == nil || p.masterFacts() == nil {
+		return 0, ""
+	}
+	if took, server = heir.facts.Link.Drain, heir.server.Name; p.MayRelax(server) {
+		took = took * 2 / 3 // it will neither receive nor sync then
+	}
+	if source := p.at(heir.facts.Link.SourceAddr); source.up() && source.facts != nil && source.facts.Link != nil && source.facts.Link.Drain > took {
+		took, server = source.facts.Link.Drain, source.server.Name // a slave gets the rest only as its source executes it
+	}
+	return promotionTime + took, server
+}
+
+// slowFailover is the failover time from which a person is told.
+func (p Policy) slowFailover() Duration {
+	if p.MaxApplyLag > 0 {
+		return max(2*p.MaxApplyLag, Duration(10*time.Second))
+	}
+	return Duration(30 * time.Second)
+}
+
+func failoverSlow(p *Assessment) (found, bool) {
+	took, server := p.FailoverTime()
+	if server == "" || took < p.Chain.Policy.slowFailover() {
+		return found{}, false
+	}
+	facts := p.seen[server].facts
+	return found{server: server, why: fmt.Sprintf("a failover would stop writes for about %s: %s has %d transactions still to execute",
+		lasting(took), server, facts.Held().Minus(facts.Executed).Count())}, true
+}
+
+// Advances says that the target of a failover is worth waiting for: its applier gets on, or it is at a long transaction
+// that no other survivor has behind it. before is what the target had executed a while ago.
+func (p *Assessment) Advances(target string, before GTIDSet) bool {
+	s := p.seen[target]
+	if !s.up() || s.facts == nil || s.facts.Link == nil || s.facts.Link.SQL != On || s.facts.Executed.Contains(s.facts.Link.Received) {
+		return false
+	}
+	return !before.Contains(s.facts.Executed) || s.facts.Executed.Contains(p.executed(s).Common(s.facts.Link.Received))
+}

@@ -1,0 +1,100 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+)
+
+// An acker acknowledges what it has written to its relay log. Unless sync_relay_log is 1, the end of that log is in memory
+// alone. So the acker vouches for its acknowledgements only while the process runs that gave them. The journal names that
+// process, and takes a new one once it has received all that the master had logged after the restart.
+
+// SyncsRelayLog says that what the server has received survives a power loss.
+func (f Facts) SyncsRelayLog() bool {
+	value, known := f.Settings["sync_relay_log"]
+	return !known || value == "1"
+}
+
+// Vouches says that the server still has everything that it acknowledged. Watchers of earlier releases name no process;
+// the steps of a failover ask again with facts of their own.
+func (s Server) Vouches(f Facts) bool {
+	return f.Process == "" || f.Process == s.Process || !s.Unsynced && f.SyncsRelayLog()
+}
+
+// Unvouched says why Vouches is false, in words that follow the server's name.
+func (s Server) Unvouched() string {
+	if s.Process == "" {
+		return "does not sync its relay log, and was not yet seen to have caught up with the master"
+	}
+	return "restarted and may have lost the end of its relay log"
+}
+
+// Restarted are the ackers that answer and do not vouch.
+func (p *Assessment) Restarted() []string {
+	var names []string
+	for _, name := range p.Chain.Ackers {
+		if name != p.master.Name && p.Up(name) && !p.vouches(name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func (p *Assessment) vouches(name string) bool {
+	s := p.seen[name]
+	return s.facts == nil || s.server.Vouches(*s.facts)
+}
+
+// IsMastersLog says that a server with this UUID and these transactions is the master with all of its data.
+func (c Chain) IsMastersLog(uuid string, logged GTIDSet) bool {
+	master, _ := c.At(Master)
+	return uuid == master.UUID && logged.Contains(c.known())
+}
+
+// receipts are what the journal should have as the server's Process and Unsynced. A server outside the acker set has no
+// acknowledgement to answer for, unless a promotion is under way: the next acker acknowledges before the set names it.
+func (p *Assessment) receipts(s Server, f Facts) (process string, unsynced bool) {
+	free := !p.Chain.IsAcker(s.Name) && !p.Promoting || s.Seat == Master
+	if f.Process != "" && f.Process != s.Process && (free || s.Vouches(f) || p.CaughtUp[s.Name] == f.Process) {
+		return f.Process, !f.SyncsRelayLog()
+	}
+	if f.Process != "" && f.Process == s.Process && f.SyncsRelayLog() && f.Executed.Contains(f.Held()) { // it has executed what it did not sync
+		return s.Process, false
+	}
+	return s.Process, s.Unsynced || f.Process != "" && !f.SyncsRelayLog()
+}
+
+// ackersVouch is a part of the proof of protection.
+func (p *Assessment) ackersVouch() string {
+	restarted := p.Restarted()
+	if len(restarted) == 0 || len(p.Chain.Ackers)-len(restarted) >= p.Chain.RevokeNeeded() {
+		return ""
+	}
+	return fmt.Sprintf("acker %s %s: it counts once it has received what %s has", restarted[0], p.seen[restarted[0]].server.Unvouched(), p.master.Name)
+}
+
+// Promise says where the second copy of an acknowledged write is.
+type Promise string
+
+// The promises.
+const (
+	// OnDisk: every acker has sync_relay_log = 1, so the write survives a power loss there.
+	OnDisk Promise = "disk"
+	// InMemory: the write is with a running acker, and on its disk a moment later.
+	InMemory Promise = "memory"
+)
+
+// Promise is that of the ackers' present settings, empty without semi-sync and while none of them is known.
+func (p *Assessment) Promise() Promise {
+	known := slices.DeleteFunc(slices.Clone(p.Chain.Ackers), func(name string) bool {
+		s := p.seen[name]
+		return s == nil || s.facts == nil
+	})
+	switch {
+	case p.Chain.AcksAtMaster() == 0 || len(known) == 0:
+		return ""
+	case slices.ContainsFunc(known, func(name string) bool { return !p.seen[name].facts.SyncsRelayLog() }):
+		return InMemory
+	}
+	return OnDisk
+}

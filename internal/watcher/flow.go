@@ -1,0 +1,78 @@
+package watcher
+
+import (
+	"context"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// flowControl is what a controller knows of the throttle at the master. No other leader needs it: a new one ends every
+// throttle that it finds, and begins anew.
+type flowControl struct {
+	topology.Flow
+	epoch  uint64
+	server string // where this controller has set a throttle, empty for nowhere
+	set    topology.CommitDelay
+}
+
+// controlFlow delays the master's commits as far as the candidate needs it, and ends every throttle that has no reason.
+// That is done in any mode. A switchover has the throttle to itself until it has closed the master.
+func (m *Controller) controlFlow(ctx context.Context, c *topology.Assessment, open *promote.Progress) {
+	if open != nil && open.Plan.Kind.Promotes() && !open.Opened() && !open.Undoing {
+		m.flow.Flow = topology.Flow{}
+		return
+	}
+	candidate, age := c.Paced()
+	if candidate == nil || m.flow.epoch != c.Chain.Epoch {
+		m.flow.Flow, m.flow.epoch = topology.Flow{}, c.Chain.Epoch
+	}
+	if stuck := m.flow.Stuck; candidate != nil {
+		m.flow.Heed(candidate, c.Now.Add(-age.Std()), c.Chain.Policy.MaxApplyLag.Std())
+		if m.flow.Stuck && !stuck {
+			m.event("flow control gives up", true, "why", "the candidate executes nothing")
+		}
+	}
+	for _, s := range c.Chain.Servers {
+		facts, _ := c.Facts(s.Name)
+		switch {
+		case facts == nil || !c.Answers(s.Name):
+		case s.Seat == topology.Master && m.flow.Delay > 0:
+			m.throttle(ctx, c.Chain, s, s.CommitDelay.Throttled(m.flow.Delay))
+		case facts.CommitDelay.Throttle() > 0 || m.flow.server == s.Name:
+			m.unthrottle(ctx, c.Chain, s)
+		}
+	}
+}
+
+func (m *Controller) throttle(ctx context.Context, chain topology.Chain, master topology.Server, setting topology.CommitDelay) {
+	if m.flow.server == "" {
+		m.event("commits delayed", false, "server", master.Name, "maxApplyLag", chain.Policy.MaxApplyLag)
+	} else if m.flow.server == master.Name && m.flow.set == setting {
+		return
+	}
+	m.flow.server, m.flow.set = master.Name, topology.CommitDelay{}
+	if m.env.World(chain).Server(master).SetCommitDelay(ctx, setting) == nil { // else the next tick tries again
+		m.flow.set = setting
+	}
+}
+
+func (m *Controller) unthrottle(ctx context.Context, chain topology.Chain, s topology.Server) {
+	if m.env.World(chain).Server(s).SetCommitDelay(ctx, s.CommitDelay) == nil && m.flow.server == s.Name {
+		m.flow.server = ""
+		m.event("commits no longer delayed", false, "server", s.Name)
+	}
+}
+
+// Resign ends the throttle of a leader whose term is over: there may be no other for a long time. It uses a session that
+// exists, and changes nothing that the next leader relies on. Only the goroutine that called Tick may call it.
+func (m *Controller) Resign(ctx context.Context) {
+	p, known := m.env.Product(m.product)
+	if s, ok := p.Chain.Server(m.flow.server); known && ok {
+		m.unthrottle(ctx, p.Chain, s)
+	}
+}
+
+// flowEvery is the longest time between two ticks while commits are delayed.
+const flowEvery = 250 * time.Millisecond

@@ -1,0 +1,108 @@
+package protected
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/testenv"
+)
+
+const commitDelay = "SELECT @@binlog_group_commit_sync_delay"
+
+// crowd has so many clients write to the test's first master, each 200 times a second if it can, until end is called.
+func (d *deployment) crowd(clients int) (end func()) {
+	ctx, cancel := context.WithCancel(d.t.Context())
+	var all sync.WaitGroup
+	for range clients {
+		all.Go(func() {
+			for testenv.Pause(ctx, 5*time.Millisecond) == nil {
+				_ = d.load.insert(d.t.Context(), d.master) // only what was acknowledged counts
+			}
+		})
+	}
+	d.t.Cleanup(all.Wait)
+	return cancel
+}
+
+// slowApplier lets a replica execute 40 transactions a second at most, until the returned function is called.
+func (d *deployment) slowApplier(s *testenv.Server) (mend func()) {
+	d.t.Helper()
+	workers := d.value(s, "SELECT @@replica_parallel_workers")
+	d.whileStopped(s, "SQL_THREAD", "SET GLOBAL replica_parallel_workers = 1, GLOBAL binlog_group_commit_sync_delay = 25000")
+	return func() {
+		d.sql(s, "SET GLOBAL replica_parallel_workers = "+workers+", GLOBAL binlog_group_commit_sync_delay = 0")
+	}
+}
+
+func throttled(p api.Product) bool { return p.ThrottleMicros > 0 }
+
+func TestFlowControlHasItsReasonOrEnds(t *testing.T) {
+	d := shared(t)
+	const own = "200"
+	d.sql(d.master, "SET GLOBAL binlog_group_commit_sync_delay = "+own)
+	mend := d.slowApplier(d.candidate)
+	d.editInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
+	end := d.crowd(2)
+
+	d.await("commits are delayed", throttled)
+	d.statusPrints("flow control delays commits by")
+
+	release := d.holdApplier(d.candidate)
+	d.awaitValue(d.master, commitDelay, own) // a stuck candidate is given up
+	release()
+	d.await("commits are delayed again", throttled)
+
+	leader := d.Leader(t.Context())
+	leader.Kill()
+	end()
+	mend()
+	d.awaitValue(d.master, commitDelay, own) // the next leader ends a throttle that it did not set
+
+	require.NoError(t, leader.Start())
+	d.editInventory("    maxApplyLag: 1s\n", "")
+	d.await("no throttle is shown", func(p api.Product) bool { return healthy(p) && !throttled(p) })
+	d.sql(d.master, "SET GLOBAL binlog_group_commit_sync_delay = 0")
+	d.recovers()
+}
+
+func TestASwitchoverSlowsTheMasterUntilItsTargetIsLevel(t *testing.T) {
+	onRequest(t)
+	d := shared(t)
+	mend := d.slowApplier(d.candidate)
+	d.crowd(2)
+	d.await("the candidate is behind", func(p api.Product) bool { return p.FailoverMs != nil && *p.FailoverMs > 2000 })
+
+	d.run("switchover", d.Product, "--yes")
+
+	history, err := d.try("history", d.Product, "-n", "3")
+	require.NoError(t, err)
+	assert.Contains(t, unwrapped(history), "commits at "+d.master.Name+" were delayed")
+	assert.Equal(t, "0", d.value(d.master, commitDelay))
+	mend()
+	d.recovers()
+}
+
+func TestALongDrainIsRelaxedAndDurableBeforeTheFirstWrite(t *testing.T) {
+	onRequest(t)
+	d := shared(t)
+	mend := d.slowApplier(d.candidate)
+	d.crowd(2)
+	d.await("the candidate is behind", func(p api.Product) bool { return p.FailoverMs != nil && *p.FailoverMs > 10_000 })
+
+	d.master.Kill()
+
+	const syncs = "SELECT CONCAT(@@sync_binlog, @@innodb_flush_log_at_trx_commit, @@super_read_only)"
+	d.awaitValue(d.candidate, syncs, "021")
+	d.awaitValue(d.candidate, "SELECT @@super_read_only", "0")
+	assert.Equal(t, "110", d.value(d.candidate, syncs))
+	assert.Equal(t, d.candidate, d.failsOver(), "a candidate that advances is not given up")
+	d.nothingIsLost()
+	mend()
+	d.recovers()
+}
