@@ -33,7 +33,7 @@ REAL := $(GO) list -test -f '{{with .ForTest}}{{.}} {{join $$.Deps " "}}{{end}}'
 # documents, sets of GTIDs in a word, and the formats that keep secrets out of whatever prints them.
 FOR_TESTS := ^internal/(sim|mutants|released|[a-z/]*test)/|^internal/object/memory|: (DefaultTiming|Requirements|MustGTIDSet|GTIDSpan|Options\.(Go)?String)$$
 
-.PHONY: help build demo test test-short test-versions check sim sim-day faults soak test-requirements test-cases upgrade mutants bench figures bench-followers bench-scale bench-snapshot bench-proxy screenshots lint cover release check-package clean
+.PHONY: help build demo test test-short test-versions check sim sim-day faults soak test-requirements test-cases upgrade mutants bench figures bench-load bench-followers bench-scale bench-snapshot bench-proxy screenshots lint cover release check-package clean
 
 help: ## print this
 	@awk -F ':.*## ' '/^[a-z -]+:.*## / {printf "  make %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -92,6 +92,10 @@ mutants: ## plant each deliberate defect and see that something notices; ONLY=ex
 
 bench figures: build ## measure each kind of promotion RUNS=n times and print the figures
 	@$(GO) run ./testenv/stage/figures -runs $(RUNS)
+
+bench-load: RUNS = 5
+bench-load: build ## sysbench on whole deployments, beside plain replication and Group Replication: two hours; ONLY=expression chooses rows, RUNS=n; needs sysbench
+	@$(GO) run ./testenv/benchload -runs $(RUNS) -only '$(value ONLY)'
 
 bench-followers: build ## how soon FOLLOWERS=n web servers have the new master when KILLS=n masters are killed
 	@$(GO) run ./testenv/stage/audience -followers $(FOLLOWERS) -kills $(KILLS)
