@@ -25,8 +25,8 @@ TOOL     := $(GO) tool -modfile=.ci/tools.mod
 # A simulated world is one goroutine at a time: the race detector looks at a few, at two side by side, and at those in real time.
 SIM_RACE := ^(TestSeeds|TestServer|TestWorldsKnowNothingOfEachOther)$$
 
-# Tests with MySQL servers wait most of the time, so two packages go side by side. cmd/failoverd, the first, takes as long
-# as all others together. More would starve each other, and a master that is starved is replaced.
+# Tests with MySQL servers wait most of the time, so two packages go side by side, the longest ones first.
+# More would starve each other, and a master that is starved is replaced.
 REAL := $(GO) list -test -f '{{with .ForTest}}{{.}} {{join $$.Deps " "}}{{end}}' ./... | grep failoverd/testenv | cut -d' ' -f1 | sort -u
 
 # What only tests reach and is meant for them: their packages, the store in memory, tables that tests hold against the
@@ -49,7 +49,7 @@ test: check ## everything: format, vet, all tests with real MySQL, and 10,000 si
 	real=$$($(REAL)); failed=0; \
 	$(GO) test $(RACE) -timeout 15m $$($(GO) list ./... | grep -vxF "$$real" | grep -v '/internal/sim$$') || failed=1; \
 	$(if $(RACE),FAILOVERD_SIM_SEEDS=100 $(GO) test $(RACE) ./internal/sim -run '$(SIM_RACE)' || failed=1;) \
-	$(GO) test $(RACE) -p 2 -timeout 60m $$real || failed=1; \
+	$(GO) test $(RACE) -p 2 -timeout 60m ./cmd/failoverd ./testenv/e2e/protected $$real || failed=1; \
 	exit $$failed
 	$(GO) test ./internal/sim -timeout 30m -v -seeds=10000
 

@@ -610,6 +610,7 @@ func TestARunningChainIsAdopted(t *testing.T) {
 	assert.Equal(t, map[string]topology.Seat{"db1": "master", "db2": "candidate", "db3": "slave", "db4": "dump"}, seats)
 
 	// In observe mode it says what it would do, and does nothing.
+	require.NoError(t, s.Await(ctx, "an acker that is seen to be level", func(p api.Product) bool { return p.Protected }))
 	s.Chain.At(testenv.Master).Kill()
 	require.NoError(t, s.Await(ctx, "what it would do", func(p api.Product) bool { return strings.HasPrefix(p.Would, "would failover") }))
 	var closed bool

@@ -25,7 +25,8 @@ func TestAReleasedInstallationIsUpgradedUnderLoad(t *testing.T) {
 		t.Skip("needs real MySQL servers")
 	}
 	old, present := releasedProgram(t), shipped(t)
-	s := newStage(t, stage.Options{Binary: old, Policy: []string{"holdDown: 1s"}})
+	s := newStage(t, stage.Options{Binary: old, Policy: []string{"holdDown: 1s"},
+		Chain: testenv.Options{Config: []string{"sync_relay_log=1"}}}) // as that release demands
 	ctx := t.Context()
 	if *wholeUpgrade {
 		startDump(t, s, "every: 10s")

@@ -130,7 +130,7 @@ func TestASwitchoverByKeyboardAlone(t *testing.T) {
 	b.Press("shop")
 	b.Press(kb.Enter)
 	b.Sees("Switchover from db1 to db2 plan 1")
-	for range 5 {
+	for range 6 {
 		w.backend.Step("shop", "", 20)
 	}
 	w.backend.Finish("shop")

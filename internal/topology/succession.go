@@ -144,6 +144,9 @@ func (p *Assessment) tooFewToRevoke() string {
 	if why == "" {
 		return ""
 	}
+	if len(p.Restarted()) > 0 && p.Up(p.master.Name) {
+		return fmt.Sprintf("%s. If %s has lost its data, see what going on would lose: \"failoverd failover %s --accept-data-loss --dry-run\"", why, p.master.Name, p.Chain.Product)
+	}
 	if len(p.Restarted()) > 0 {
 		return fmt.Sprintf("%s. Start %s again: its disk has them. Or see what going on would lose: \"failoverd failover %s --accept-data-loss --dry-run\"",
 			why, p.master.Name, p.Chain.Product)

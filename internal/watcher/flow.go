@@ -69,7 +69,11 @@ func (m *Controller) unthrottle(ctx context.Context, chain topology.Chain, s top
 // exists, and changes nothing that the next leader relies on. Only the goroutine that called Tick may call it.
 func (m *Controller) Resign(ctx context.Context) {
 	p, known := m.env.Product(m.product)
-	if s, ok := p.Chain.Server(m.flow.server); known && ok {
+	name := m.flow.server
+	if p.Open != nil && p.Open.Plan.Kind == promote.Switchover && !p.Open.Opened() {
+		name = p.Open.Plan.From
+	}
+	if s, ok := p.Chain.Server(name); known && ok {
 		m.unthrottle(ctx, p.Chain, s)
 	}
 }

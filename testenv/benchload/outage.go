@@ -24,15 +24,17 @@ type event struct {
 	do   func(context.Context, *deployment) error
 	// promotions is how many it must lead to.
 	promotions int
+	// predicted says that it is what status tells the time of.
+	predicted bool
 }
 
 var flowControl = []string{"maxApplyLag: 1s"}
 
 var events = []event{
-	{name: "kill/half-load", half: true, do: killMaster, promotions: 1},
-	{name: "kill/a-minute/maxApplyLag", policy: flowControl, warm: time.Minute, do: killMaster, promotions: 1},
-	{name: "kill/full-load", do: killMaster, promotions: 1},
-	{name: "kill/maxApplyLag", policy: flowControl, do: killMaster, promotions: 1},
+	{name: "kill/half-load", half: true, do: killMaster, promotions: 1, predicted: true},
+	{name: "kill/a-minute/maxApplyLag", policy: flowControl, warm: time.Minute, do: killMaster, promotions: 1, predicted: true},
+	{name: "kill/full-load", do: killMaster, promotions: 1, predicted: true},
+	{name: "kill/maxApplyLag", policy: flowControl, do: killMaster, promotions: 1, predicted: true},
 	{name: "freeze/maxApplyLag", policy: flowControl, promotions: 1, do: func(ctx context.Context, d *deployment) error { return d.Master(ctx).Freeze() }},
 	{name: "switchover/maxApplyLag", policy: flowControl, do: switchOver, promotions: 1},
 	{name: "switchover/full-load", do: switchOver, promotions: 1},
@@ -161,7 +163,7 @@ func (b *bench) happen(ctx context.Context, d *deployment, e event) (o outage, e
 	if o.rate = rate; err != nil {
 		return o, err
 	}
-	if before.FailoverMs != nil && e.promotions > 0 {
+	if before.FailoverMs != nil && e.predicted {
 		o.predicted = time.Duration(*before.FailoverMs) * time.Millisecond
 	}
 	at := time.Now()

@@ -38,8 +38,8 @@ func withSyncedRelayLogs(begin func(context.Context, *Scene) error) func(context
 				return err
 			}
 		}
-		if err := s.Await(ctx, "ackers that sync", func(p api.Product) bool {
-			return !slices.ContainsFunc(p.Servers, func(server api.Server) bool { return server.Acker && server.Unsynced })
+		if err := s.Await(ctx, "replicas that sync", func(p api.Product) bool {
+			return !slices.ContainsFunc(p.Servers, func(server api.Server) bool { return server.Seat != testenv.Master && server.Unsynced })
 		}); err != nil {
 			return err
 		}

@@ -2,6 +2,8 @@ package protected
 
 import (
 	"context"
+	"slices"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 const commitDelay = "SELECT @@binlog_group_commit_sync_delay"
@@ -40,12 +43,24 @@ func (d *deployment) slowApplier(s *testenv.Server) (mend func()) {
 	}
 }
 
+// setOwnDelay returns when the journal has a person's setting of the master. A leader that has just seen a throttle may undo it.
+func (d *deployment) setOwnDelay(micros string) {
+	d.t.Helper()
+	d.await("the delay is noted", func(p api.Product) bool {
+		noted := slices.ContainsFunc(p.Servers, func(s api.Server) bool { return s.Name == d.master.Name && strconv.Itoa(s.CommitDelay.Micros) == micros })
+		if !noted {
+			d.sql(d.master, "SET GLOBAL binlog_group_commit_sync_delay = "+micros)
+		}
+		return noted
+	})
+}
+
 func throttled(p api.Product) bool { return p.ThrottleMicros > 0 }
 
 func TestFlowControlHasItsReasonOrEnds(t *testing.T) {
 	d := shared(t)
 	const own = "200"
-	d.sql(d.master, "SET GLOBAL binlog_group_commit_sync_delay = "+own)
+	d.setOwnDelay(own)
 	mend := d.slowApplier(d.candidate)
 	d.editInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
 	end := d.crowd(2)
@@ -66,8 +81,31 @@ func TestFlowControlHasItsReasonOrEnds(t *testing.T) {
 
 	require.NoError(t, leader.Start())
 	d.editInventory("    maxApplyLag: 1s\n", "")
-	d.await("no throttle is shown", func(p api.Product) bool { return healthy(p) && !throttled(p) })
-	d.sql(d.master, "SET GLOBAL binlog_group_commit_sync_delay = 0")
+	d.setOwnDelay("0")
+	d.recovers()
+}
+
+func TestALeaderThatLosesItsMajorityEndsItsThrottle(t *testing.T) {
+	onRequest(t)
+	d := shared(t)
+	mend := d.slowApplier(d.candidate)
+	d.editInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
+	end := d.crowd(8)
+	d.await("commits are delayed", throttled)
+	leader := d.Leader(t.Context())
+	others := slices.DeleteFunc(slices.Clone(d.Watchers), func(w *stage.Watcher) bool { return w == leader })
+
+	for _, w := range others {
+		w.Kill()
+	}
+
+	d.awaitValue(d.master, commitDelay, "0")
+	end()
+	mend()
+	for _, w := range others {
+		require.NoError(t, w.Start())
+	}
+	d.editInventory("    maxApplyLag: 1s\n", "")
 	d.recovers()
 }
 

@@ -36,7 +36,13 @@ func TestPromoteNeverIsNeitherAckerNorMaster(t *testing.T) {
 
 	d.do(d.candidate.Start)
 	d.do(d.dump.Start)
-	await("another server is promoted", func(p api.Product) bool { return d.seated(p, topology.Master) != d.master && settled(p) })
+	d.do(d.master.Start) // an acker that restarted needs it
+	await("the chain is whole", func(p api.Product) bool {
+		return settled(p) && p.NoFailover == "" && p.Verdict.Rule != topology.RuleServerMissing
+	})
+	last := d.masterNow()
+	last.Kill()
+	await("another server is promoted", func(p api.Product) bool { return d.seated(p, topology.Master) != last && settled(p) })
 	d.nothingIsLost()
 	d.editInventory(never, "")
 	d.recovers()
