@@ -71,7 +71,10 @@ func (w *World) waitsForPerson() bool {
 // acceptLoss is called when a server is opened on a person's word. What was on the master's destroyed disk and in the
 // memory of an acker that lost its power is gone, and nothing else.
 func (w *World) acceptLoss(s *server) {
-	if !w.unsynced || !w.agreed() || !w.byName(w.product().Open.Plan.From).blank || len(w.product().Open.Plan.Loss.Restarted) == 0 {
+	if !w.unsynced || !w.agreed() {
+		return
+	}
+	if plan := w.product().Open.Plan; !w.byName(plan.From).blank || len(plan.Loss.Restarted)+len(plan.Loss.Absent) == 0 {
 		return
 	}
 	w.oracle.acked = w.oracle.acked.common(s.executed)
@@ -156,6 +159,7 @@ func behindThenDead(w *World) func() {
 	w.story(func(t *story) {
 		t.wait(w.between(2*time.Second, 8*time.Second))
 		m := w.masterNow()
+		candidate, _ := w.product().Chain.At(topology.Candidate)
 		t.breaks("the master dies", func() { m.kill(false) })
 		if w.chance(4) {
 			t.wait(w.between(0, 2*time.Second))
@@ -164,7 +168,7 @@ func behindThenDead(w *World) func() {
 			t.breaks("it is back", s.start)
 		}
 		t.served(patchy, "the master died while the candidate was behind")
-		if open := w.product().Open; w.alone && w.masterNow() == w.servers[2] && s.boot == 0 && (open == nil || open.Plan.Kind != promote.Failover) {
+		if open := w.product().Open; w.alone && candidate.Name == s.info.Name && w.masterNow() == w.servers[2] && s.boot == 0 && (open == nil || open.Plan.Kind != promote.Failover) {
 			w.fail("the candidate was given up while it advanced")
 		}
 		mend()

@@ -5,7 +5,8 @@ import "testing"
 // TestABusyChain plays relay logs that are not synced, long drains and flow control.
 func TestABusyChain(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"acker and master lose their power in turn", "power cut", "candidate far behind, then the master dies"} {
+	for _, name := range []string{"acker and master lose their power in turn", "power cut",
+		"acker and master lose their power in turn + dead master replaced by hand", "candidate far behind, then the master dies"} {
 		playAll(t, Options{Scenario: name, Unsynced: true}, 60)
 	}
 	for _, name := range []string{"candidate applies slowly + leader crashes", "candidate applies slowly + switchover"} {

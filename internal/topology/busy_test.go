@@ -153,3 +153,12 @@ func TestAckerAdviceGoesByServersAndZones(t *testing.T) {
 		assert.Equal(t, c.better == "", better == "", name)
 	}
 }
+
+func TestWhomAPersonPromotedBesideARestartedAckerIsNotTakenOnTrust(t *testing.T) {
+	moved := caseOf(t, "master-moved/candidate-and-all-follow-it")
+	acker := moved.Chain.Ackers[0]
+	together(unsynced, restarted(acker))(&moved)
+	v := Judge(moved)
+	assert.Equal(t, RuleMasterDisputed, v.Rule)
+	assert.Contains(t, v.Why, acker+" restarted")
+}

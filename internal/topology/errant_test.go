@@ -69,3 +69,10 @@ func TestErrantIsToldByTheYoungestLook(t *testing.T) {
 		view("w1", time.Second, 0, 100*time.Millisecond), view("w2", 2*time.Second, 1200*time.Millisecond, 0)}}.Digest()
 	assert.Equal(t, GTIDSpan(handsUUID, 1, 1).String(), p.Errant("d").String())
 }
+
+func TestARetiredGTIDThatItsServerGivesAgainIsErrant(t *testing.T) {
+	taken := GTIDSpan(uuidOf(1), 5, 5)
+	chain, in, master := Chain{Retired: taken, Burning: taken}, Server{Standing: In}, Facts{UUID: uuidOf(0)}
+	assert.Equal(t, taken, chain.Errant(in, Facts{UUID: uuidOf(1), Executed: taken}, master))
+	assert.True(t, chain.Errant(in, Facts{UUID: uuidOf(2), Executed: taken}, master).Empty(), "others have it from the master")
+}

@@ -122,9 +122,14 @@ func (p *Assessment) lacking(x *seen) string {
 		if missing := a.facts.Held().WithoutServer(x.facts.UUID).Minus(x.facts.Executed); !missing.Empty() { // its relay log goes with its old source
 			return fmt.Sprintf("it has not executed %d transactions that acker %s holds: %s", missing.Count(), acker, missing)
 		}
-		stopped++
+		if p.vouches(acker) {
+			stopped++
+		}
 	}
 	if need := p.Chain.RevokeNeeded(); stopped < need {
+		if restarted := p.Restarted(); len(restarted) > 0 {
+			return fmt.Sprintf("acknowledged writes may be at %s alone, for acker %s %s", p.master.Name, restarted[0], p.seen[restarted[0]].server.Unvouched())
+		}
 		return fmt.Sprintf("acknowledged writes may be elsewhere: %d of the ackers {%s} answer and follow it, %d are needed", stopped, join(p.Chain.Ackers), need)
 	}
 	return ""

@@ -47,7 +47,9 @@ func (d *deployment) slowApplier(s *testenv.Server) (mend func()) {
 func (d *deployment) setOwnDelay(micros string) {
 	d.t.Helper()
 	d.await("the delay is noted", func(p api.Product) bool {
-		noted := slices.ContainsFunc(p.Servers, func(s api.Server) bool { return s.Name == d.master.Name && strconv.Itoa(s.CommitDelay.Micros) == micros })
+		noted := slices.ContainsFunc(p.Servers, func(s api.Server) bool {
+			return s.Name == d.master.Name && strconv.Itoa(s.CommitDelay.Micros) == micros
+		})
 		if !noted {
 			d.sql(d.master, "SET GLOBAL binlog_group_commit_sync_delay = "+micros)
 		}
