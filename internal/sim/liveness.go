@@ -338,6 +338,11 @@ func (w *World) namesTheDoomed() bool {
 	if s, _ := w.product().Chain.Server(status.Verdict.Server); w.store.away && s.Standing == topology.Quarantined {
 		return true // its rebuild waits for the store
 	}
+	for _, name := range w.product().Chain.Ackers {
+		if acker, _ := w.product().Chain.Server(name); w.masterNow().blank && !w.vouches(acker) && named(status.Verdict.Why, name) {
+			return true // the master's disk is gone, and so is what this acker had in memory
+		}
+	}
 	for _, s := range w.servers {
 		if name := s.info.Name; s.doomed && (status.Verdict.Server == name || named(status.Verdict.Why, name) || named(status.Waiting, name)) {
 			return true

@@ -13,7 +13,7 @@ import (
 
 // heavy is what the master does beside its clients, each after a quarter of the time.
 var heavy = []struct{ what, statement string }{
-	{"a transaction of 200 MB", `INSERT INTO bench.large (a, b) SELECT REPEAT(MD5(x.id + y.id), 16), REPEAT(SHA1(x.id - y.id), 13)
+	{"a transaction of 200 MB", `INSERT INTO bench.large (a, b) SELECT REPEAT(SHA2(x.id + y.id, 256), 8), REPEAT(SHA2(x.id - y.id, 256), 8)
 		FROM bench.sbtest1 x JOIN (SELECT id FROM bench.sbtest2 ORDER BY id LIMIT 10) y`},
 	{"a long ALTER", "ALTER TABLE bench.large ADD INDEX (a(400)), ADD INDEX (b(400)), ALGORITHM = COPY"},
 }

@@ -57,12 +57,12 @@ func (g *group) form(ctx context.Context) error {
 
 func (g *group) join(ctx context.Context, s *testenv.Server) error {
 	var seeds []string
-	for _, member := range g.Servers {
-		seeds = append(seeds, member.Host+":33061")
+	for i := range g.Servers { // the plugin takes only an address that an interface has
+		seeds = append(seeds, fmt.Sprint("127.0.0.1:", 23061+i))
 	}
 	account := testenv.Accounts.Replication
 	return everywhere(ctx, []*testenv.Server{s},
-		fmt.Sprintf("SET GLOBAL group_replication_local_address = '%s:33061', GLOBAL group_replication_group_seeds = '%s'", s.Host, strings.Join(seeds, ",")),
+		fmt.Sprintf("SET GLOBAL group_replication_local_address = '%s', GLOBAL group_replication_group_seeds = '%s'", seeds[slices.Index(g.Servers, s)], strings.Join(seeds, ",")),
 		fmt.Sprintf("START GROUP_REPLICATION USER = '%s', PASSWORD = '%s'", account.User, account.Password))
 }
 
