@@ -94,7 +94,7 @@ bench figures: build ## measure each kind of promotion RUNS=n times and print th
 	@$(GO) run ./testenv/stage/figures -runs $(RUNS)
 
 bench-load: RUNS = 5
-bench-load: build ## sysbench on whole deployments, beside plain replication and Group Replication: two hours; ONLY=expression chooses rows, RUNS=n; needs sysbench
+bench-load: build ## sysbench on whole deployments, beside plain replication and Group Replication: hours; ONLY=expression chooses rows, RUNS=n; needs sysbench
 	@$(GO) run ./testenv/benchload -runs $(RUNS) -only '$(value ONLY)'
 
 bench-followers: build ## how soon FOLLOWERS=n web servers have the new master when KILLS=n masters are killed
