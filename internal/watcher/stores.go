@@ -39,6 +39,9 @@ func (s Stored) tried(version, newest uint64, err error, now time.Time) Stored {
 	return s
 }
 
+// newestSince is the newest version, of which one was read before the lock was taken: the journal may have gone on since.
+func (w *Watcher) newestSince(read uint64) uint64 { return max(read, w.refused.version) }
+
 // Stores is what this watcher knows of all stores of the published config, the first one first.
 func (w *Watcher) Stores() []Stored {
 	w.mu.Lock()
@@ -150,7 +153,7 @@ func (w *Watcher) noteFurther(ctx context.Context, s *furtherStore, has *publish
 	case errors.Is(err, publish.ErrUnverified) || errors.Is(err, publish.ErrMalformed):
 		version = 0
 	}
-	s.stored = was.tried(version, newest, err, time.Now())
+	s.stored = was.tried(version, w.newestSince(newest), err, time.Now())
 	w.mu.Unlock()
 	switch {
 	case ctx.Err() != nil || !w.Leading():

@@ -422,7 +422,7 @@ func (w *Watcher) putHead(ctx context.Context, look bool) {
 	if err == nil {
 		has = result.Version
 	}
-	w.stored = was.tried(has, newest, err, time.Now())
+	w.stored = was.tried(has, w.newestSince(newest), err, time.Now())
 	w.mu.Unlock()
 	switch {
 	case ctx.Err() != nil:
