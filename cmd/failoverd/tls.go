@@ -31,7 +31,7 @@ CA once, keep ca.key off the servers, and give each owner its own certificate an
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(c.tlsCACommand(), c.tlsCertCommand(), c.tlsRenewCommand(), c.tlsShowCommand())
+	cmd.AddCommand(c.tlsCACommand(), c.tlsIssuerCommand(), c.tlsCertCommand(), c.tlsRenewCommand(), c.tlsShowCommand())
 	return cmd
 }
 
@@ -54,6 +54,26 @@ func (c *cli) tlsCACommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&dir, "dir", ".", "where to write")
+	return cmd
+}
+
+func (c *cli) tlsIssuerCommand() *cobra.Command {
+	var dir string
+	cmd := &cobra.Command{
+		Use:   "issuer",
+		Short: "Create the intermediate CA with which watchers enroll hosts: issuer.crt and issuer.key",
+		Args:  cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			file := func(name string) string { return filepath.Join(dir, name) }
+			if err := pki.CreateIssuer(file("ca.crt"), file("ca.key"), file("issuer.crt"), file("issuer.key")); err != nil {
+				return existing(err, "copy the issuer that is there to the watchers")
+			}
+			c.printf("%s and %s go to every watcher; they sign for machines, never for an operator or a viewer\n", file("issuer.crt"),
+				file("issuer.key"))
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&dir, "dir", ".", "where ca.crt and ca.key are, and where to write")
 	return cmd
 }
 

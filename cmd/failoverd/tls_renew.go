@@ -77,7 +77,7 @@ func renewable(dir string, names []string) ([]pki.Pair, error) {
 		if err != nil {
 			return nil, err
 		}
-		if cert.Role != "" { // else it is a CA's, or none of failoverd's
+		if cert.Role != "" && cert.Role != pki.RoleIssuer { // else it is a CA's, or none of failoverd's
 			pairs = append(pairs, pki.Pair{Cert: file + ".crt", Key: file + ".key"})
 		}
 	}

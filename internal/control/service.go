@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/verify"
 )
@@ -92,6 +93,8 @@ type Caller struct {
 	Actor, Via string
 	// Guard is true for the guard of a database server, which may ask only about that server.
 	Guard bool
+	// Identity is what the caller's certificate says. It is zero without TLS and for the users of this watcher's panel.
+	Identity pki.Identity
 }
 
 // reason returns the given reason for the history, or a default that names the caller.

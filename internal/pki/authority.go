@@ -7,12 +7,11 @@ package pki
 
 import (
 	"cmp"
+	"crypto"
 	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,9 +19,12 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/google/renameio/v2"
+
+	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
 const (
@@ -41,30 +43,35 @@ const (
 // is valid for ten years. It refuses to replace a file that is there (errors.Is fs.ErrExist): a new authority
 // would lock out every certificate that the old one issued.
 func CreateCA(certPath, keyPath string) error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return fmt.Errorf("make the CA's key: %w", err)
-	}
-	serial, err := newSerial()
+	key, err := generateKey()
 	if err != nil {
 		return err
 	}
-	now := time.Now()
-	template := &x509.Certificate{
-		SerialNumber:          serial,
-		Subject:               pkix.Name{CommonName: "failoverd CA"},
-		NotBefore:             now.Add(-backdate),
-		NotAfter:              now.Add(caValidity),
-		IsCA:                  true,
-		BasicConstraintsValid: true,
-		MaxPathLenZero:        true, // it signs certificates of servers and people, never another authority
-		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+	template, err := authorityTemplate(pkix.Name{CommonName: "failoverd CA"}, time.Now().Add(caValidity), 1) // the issuer
+	if err != nil {
+		return err
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return fmt.Errorf("sign the CA certificate: %w", err)
 	}
 	return writePair(certPath, keyPath, der, key, false)
+}
+
+// authorityTemplate describes a CA below which pathLength more may follow.
+func authorityTemplate(subject pkix.Name, notAfter time.Time, pathLength int) (*x509.Certificate, error) {
+	serial, err := newSerial()
+	return &x509.Certificate{
+		SerialNumber:          serial,
+		Subject:               subject,
+		NotBefore:             time.Now().Add(-backdate),
+		NotAfter:              notAfter,
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLen:            pathLength,
+		MaxPathLenZero:        pathLength == 0,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+	}, err
 }
 
 // Request says what certificate to issue.
@@ -75,6 +82,12 @@ type Request struct {
 	// Hosts are the names and IP addresses under which the owner is reached. A watcher needs at least one;
 	// a certificate without any can only be used as a client's.
 	Hosts []string
+
+	// Products binds the certificate to these products. Without any it is valid for all.
+	Products []string
+
+	// Since is for a renewal: the old certificate's, so that a revocation by name holds for the new one too. Now when zero.
+	Since time.Time
 
 	Validity time.Duration // one year when zero; never beyond the authority's own
 	Replace  bool          // renew: put the new pair in place of the old one
@@ -90,17 +103,13 @@ func Issue(caCertPath, caKeyPath, certPath, keyPath string, req Request) error {
 	if err != nil {
 		return err
 	}
-	template, err := req.template(caCert)
+	key, err := generateKey()
 	if err != nil {
 		return err
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	der, err := req.sign(key.Public(), caCert, caKey)
 	if err != nil {
-		return fmt.Errorf("make the key of %s: %w", req.Name, err)
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, caCert, key.Public(), caKey)
-	if err != nil {
-		return fmt.Errorf("sign the certificate of %s: %w", req.Name, err)
+		return err
 	}
 	return writePair(certPath, keyPath, der, key, req.Replace)
 }
@@ -115,10 +124,29 @@ func (r Request) check() error {
 	if r.Role == RoleWatcher && len(r.Hosts) == 0 {
 		return errors.New("a watcher's certificate needs the host names or IP addresses under which the other watchers reach it")
 	}
+	if r.Role == RoleWatcher && len(r.Products) > 0 {
+		return errors.New("a watcher's certificate cannot be bound to a product: a watcher watches all")
+	}
+	if slices.Contains(r.Products, "") {
+		return errors.New("a product's name is empty")
+	}
 	if r.Validity < 0 {
 		return fmt.Errorf("validity %s is negative", r.Validity)
 	}
 	return nil
+}
+
+// sign returns the requested certificate for the public key, in DER form.
+func (r Request) sign(public crypto.PublicKey, ca *x509.Certificate, caKey *ecdsa.PrivateKey) ([]byte, error) {
+	template, err := r.template(ca)
+	if err != nil {
+		return nil, err
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, ca, public, caKey)
+	if err != nil {
+		return nil, fmt.Errorf("sign the certificate of %s: %w", r.Name, err)
+	}
+	return der, nil
 }
 
 func (r Request) template(ca *x509.Certificate) (*x509.Certificate, error) {
@@ -141,6 +169,13 @@ func (r Request) template(ca *x509.Certificate) (*x509.Certificate, error) {
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
+	if r.Role == RoleOperator && len(r.Products) > 0 {
+		t.Subject.OrganizationalUnit = []string{boundOperatorUnit}
+	}
+	for _, product := range slices.Compact(slices.Sorted(slices.Values(r.Products))) {
+		t.URIs = append(t.URIs, urn(productURN, product))
+	}
+	t.URIs = append(t.URIs, urn(sinceURN, cmp.Or(r.Since, now).UTC().Format(time.RFC3339Nano)))
 	for _, host := range r.Hosts {
 		if ip := net.ParseIP(host); ip != nil {
 			t.IPAddresses = append(t.IPAddresses, ip)
@@ -180,17 +215,13 @@ func loadAuthority(certPath, keyPath string) (*x509.Certificate, *ecdsa.PrivateK
 		return nil, nil, fmt.Errorf("%s: the CA expired on %s; make a new one with `failoverd tls ca`", certPath,
 			cert.NotAfter.Format(time.DateOnly))
 	}
-	block, err := readPEM(keyPath, "PRIVATE KEY")
+	content, err := textfile.Read(keyPath)
 	if err != nil {
 		return nil, nil, err
 	}
-	parsed, err := x509.ParsePKCS8PrivateKey(block)
+	key, err := ParseKey(content)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s: no readable private key: %w", keyPath, err)
-	}
-	key, ok := parsed.(*ecdsa.PrivateKey)
-	if !ok {
-		return nil, nil, fmt.Errorf("%s: an ECDSA key is wanted, this is %T", keyPath, parsed)
+		return nil, nil, fmt.Errorf("%s: %w", keyPath, err)
 	}
 	if !key.PublicKey.Equal(cert.PublicKey) {
 		return nil, nil, fmt.Errorf("%s is not the key of %s", keyPath, certPath)
@@ -201,12 +232,11 @@ func loadAuthority(certPath, keyPath string) (*x509.Certificate, *ecdsa.PrivateK
 // writePair writes the key before the certificate: a key without a certificate is harmless, the other way
 // round looks complete and is not.
 func writePair(certPath, keyPath string, der []byte, key *ecdsa.PrivateKey, replace bool) error {
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
+	keyPEM, err := encodeKey(key)
 	if err != nil {
-		return fmt.Errorf("encode the key for %s: %w", keyPath, err)
+		return err
 	}
-	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
-	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+	certPEM := encodeCertificate(der)
 
 	if replace {
 		if err := renameio.WriteFile(keyPath, keyPEM, keyMode, renameio.IgnoreUmask()); err != nil {

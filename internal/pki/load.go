@@ -3,7 +3,6 @@ package pki
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -28,13 +27,16 @@ func LoadTLS(caPath, certPath, keyPath string) (server, client *tls.Config, err 
 		return nil, nil, err
 	}
 	pair := &pair{certPath: certPath, keyPath: keyPath}
-	cert, err := pair.get()
+	if _, err := pair.get(); err != nil {
+		return nil, nil, err
+	}
+	chain, err := readChain(certPath)
 	if err != nil {
 		return nil, nil, err
 	}
 	// A certificate of another authority would fail only at the first handshake, at the far end, with
 	// nothing in our own log that says why.
-	if _, err := cert.Leaf.Verify(x509.VerifyOptions{Roots: authorities, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}); err != nil {
+	if err := verify(chain, authorities); err != nil {
 		return nil, nil, fmt.Errorf("%s is not signed by %s: %w; issue it again with `failoverd tls cert --replace`", certPath, caPath, err)
 	}
 	server = &tls.Config{
@@ -53,35 +55,6 @@ func LoadTLS(caPath, certPath, keyPath string) (server, client *tls.Config, err 
 		},
 	}
 	return server, client, nil
-}
-
-// Certificate describes a certificate file, for `failoverd tls show` and for the alert on expiry.
-type Certificate struct {
-	Role      string // "" for an authority
-	Name      string
-	Hosts     []string
-	NotBefore time.Time
-	NotAfter  time.Time
-}
-
-// Inspect reads a certificate file without verifying it.
-func Inspect(certPath string) (Certificate, error) {
-	cert, err := readCertificate(certPath)
-	if err != nil {
-		return Certificate{}, err
-	}
-	return certificateOf(cert), nil
-}
-
-func certificateOf(cert *x509.Certificate) Certificate {
-	c := Certificate{Name: cert.Subject.CommonName, Hosts: cert.DNSNames, NotBefore: cert.NotBefore, NotAfter: cert.NotAfter}
-	if units := cert.Subject.OrganizationalUnit; len(units) == 1 {
-		c.Role = units[0]
-	}
-	for _, ip := range cert.IPAddresses {
-		c.Hosts = append(c.Hosts, ip.String())
-	}
-	return c
 }
 
 // pair is a certificate and its key, kept in step with their files.
@@ -160,6 +133,9 @@ func (p *pair) read() (*tls.Certificate, error) {
 
 func expiry(path string, cert *x509.Certificate, now time.Time) error {
 	switch {
+	case now.After(cert.NotAfter) && certificateOf(cert).Issued:
+		return fmt.Errorf("%s: the certificate of %q expired on %s; enroll this host again, with a token from `failoverd token create`",
+			path, cert.Subject.CommonName, cert.NotAfter.UTC().Format("2006-01-02 15:04 MST"))
 	case now.After(cert.NotAfter):
 		return fmt.Errorf("%s: the certificate of %q expired on %s (%s ago); renew it with `failoverd tls renew %s`, where ca.key is",
 			path, cert.Subject.CommonName, cert.NotAfter.UTC().Format("2006-01-02 15:04 MST"), now.Sub(cert.NotAfter).Round(time.Minute),
@@ -184,30 +160,6 @@ func loadPool(caPath string) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("%s: holds no certificate in PEM form; copy the file that `failoverd tls ca` wrote", caPath)
 	}
 	return pool, nil
-}
-
-func readCertificate(path string) (*x509.Certificate, error) {
-	der, err := readPEM(path, "CERTIFICATE")
-	if err != nil {
-		return nil, err
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		return nil, fmt.Errorf("%s: no readable certificate: %w", path, err)
-	}
-	return cert, nil
-}
-
-func readPEM(path, kind string) ([]byte, error) {
-	content, err := textfile.Read(path)
-	if err != nil {
-		return nil, fileError(path, err)
-	}
-	block, _ := pem.Decode(content)
-	if block == nil || block.Type != kind {
-		return nil, fmt.Errorf("%s: holds no %s in PEM form", path, kind)
-	}
-	return block.Bytes, nil
 }
 
 func fileError(path string, err error) error {

@@ -1,10 +1,8 @@
 package pki
 
 import (
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
-// Renewal replaces old certificates by new ones. Role, name, hosts and key of each stay, so only one file changes,
-// atomically. A process that reads a certificate and its key meanwhile gets a matching pair, and no private key has to
+// Renewal replaces old certificates by new ones. Role, name, hosts, products and key of each stay, so only one file
+// changes, atomically. A process that reads a certificate and its key meanwhile gets a matching pair, and no private key has to
 // be sent anywhere.
 type Renewal struct {
 	CACert, CAKey string // the authority that signs
@@ -54,24 +52,19 @@ func (r Renewal) Renew(pairs []Pair) error {
 			return err
 		}
 		old := certificateOf(cert)
-		request := Request{Role: old.Role, Name: old.Name, Hosts: old.Hosts, Validity: r.Validity}
+		request := Request{Role: old.Role, Name: old.Name, Hosts: old.Hosts, Products: old.Products, Since: old.Since, Validity: r.Validity}
 		if r.Validity == 0 && old.NotAfter.Before(issuer.NotAfter) {
 			request.Validity = old.NotAfter.Sub(old.NotBefore) - backdate
 		}
 		if err := request.check(); err != nil {
 			return fmt.Errorf("%s: %w", pair.Cert, err)
 		}
-		template, err := request.template(caCert)
-		if err != nil {
+		if renewed[i], err = request.sign(cert.PublicKey, caCert, caKey); err != nil {
 			return err
-		}
-		if renewed[i], err = x509.CreateCertificate(rand.Reader, template, caCert, cert.PublicKey, caKey); err != nil {
-			return fmt.Errorf("sign the certificate of %s: %w", request.Name, err)
 		}
 	}
 	for i, pair := range pairs {
-		content := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: renewed[i]})
-		if err := renameio.WriteFile(pair.Cert, content, certMode, renameio.IgnoreUmask()); err != nil {
+		if err := renameio.WriteFile(pair.Cert, encodeCertificate(renewed[i]), certMode, renameio.IgnoreUmask()); err != nil {
 			return fmt.Errorf("write certificate: %w", err)
 		}
 	}
@@ -80,10 +73,20 @@ func (r Renewal) Renew(pairs []Pair) error {
 
 // read returns the certificate, of which its key is one if that is there, and which of the authorities issued it.
 func (p Pair) read(authorities []*x509.Certificate) (cert, issuer *x509.Certificate, err error) {
-	if cert, err = readCertificate(p.Cert); err != nil {
+	chain, err := readChain(p.Cert)
+	if err != nil {
 		return nil, nil, err
 	}
-	at := slices.IndexFunc(authorities, func(a *x509.Certificate) bool { return cert.CheckSignatureFrom(a) == nil })
+	cert, top := chain[0], chain[0]
+	if len(chain) > 1 && unitOf(chain[1].Subject) == RoleIssuer && cert.CheckSignatureFrom(chain[1]) == nil {
+		// The root must not turn what the issuer may not sign into a valid certificate.
+		if role := certificateOf(cert).Role; IsPerson(role) {
+			return nil, nil, fmt.Errorf("%s has the role %s and was signed by the issuer, which never signs that role: "+
+				"the issuer's key is in other hands", p.Cert, role)
+		}
+		top = chain[1]
+	}
+	at := slices.IndexFunc(authorities, func(a *x509.Certificate) bool { return top.CheckSignatureFrom(a) == nil })
 	if at < 0 {
 		return nil, nil, fmt.Errorf("%s was issued by another CA than this one; renew it where that one's ca.key is, "+
 			"or make a new pair here with `failoverd tls cert --replace`", p.Cert)
@@ -95,7 +98,7 @@ func (p Pair) read(authorities []*x509.Certificate) (cert, issuer *x509.Certific
 	if err != nil {
 		return nil, nil, err
 	}
-	if _, err := tls.X509KeyPair(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw}), keyPEM); err != nil {
+	if _, err := tls.X509KeyPair(encodeCertificate(cert.Raw), keyPEM); err != nil {
 		return nil, nil, fmt.Errorf("%s is not the key of %s: %w; make a new pair with `failoverd tls cert --replace`", p.Key, p.Cert, err)
 	}
 	return cert, authorities[at], nil

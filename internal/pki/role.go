@@ -10,37 +10,32 @@ import (
 const (
 	RoleWatcher  = "watcher"  // a member of the trio: may speak Raft and exchange views
 	RoleOperator = "operator" // a person: may switch over, pause and change the inventory
+	RoleViewer   = "viewer"   // a person or a monitor: may read what an operator may, and change nothing
 	RoleFollower = "follower" // a web server: may only ask for the published config
 	RoleDump     = "dump"     // the dump slave's agent: may report its snapshots
 	RoleGuard    = "guard"    // a database server: may ask what becomes of its own data before it starts
 )
 
+// RoleIssuer marks the certificate of the issuer. It gives no access.
+const RoleIssuer = "issuer"
+
+// boundOperatorUnit is the organizational unit of an operator who is bound to products. Watchers before 0.3.0 know of no products:
+// they refuse this unit, where they would take RoleOperator for an operator of everything.
+const boundOperatorUnit = "product-operator"
+
 // Roles lists every role.
-var Roles = []string{RoleWatcher, RoleOperator, RoleFollower, RoleDump, RoleGuard}
+var Roles = []string{RoleWatcher, RoleOperator, RoleViewer, RoleFollower, RoleDump, RoleGuard}
 
 func knownRole(role string) bool { return slices.Contains(Roles, role) }
 
-// Role returns the role of the other end of a connection: "" when it showed no certificate that our authority
-// signed, or one without exactly one known role. A nil state (a plaintext request) has no role either.
-func Role(cs *tls.ConnectionState) string {
-	// Only VerifiedChains proves anything: PeerCertificates is also filled when nothing was verified.
-	if cs == nil || len(cs.VerifiedChains) == 0 || len(cs.VerifiedChains[0]) == 0 {
-		return ""
-	}
-	units := cs.VerifiedChains[0][0].Subject.OrganizationalUnit
-	if len(units) != 1 || !knownRole(units[0]) {
-		return ""
-	}
-	return units[0]
-}
+// IsPerson reports whether the role is one that only the root may give.
+func IsPerson(role string) bool { return role == RoleOperator || role == RoleViewer }
+
+// Role returns the role of the other end of a connection; "" when Identify finds nobody.
+func Role(cs *tls.ConnectionState) string { return Identify(cs).Role }
 
 // Subject returns the verified name of the other end, for logs and the audit trail; "" when there is none.
-func Subject(cs *tls.ConnectionState) string {
-	if Role(cs) == "" {
-		return ""
-	}
-	return cs.VerifiedChains[0][0].Subject.CommonName
-}
+func Subject(cs *tls.ConnectionState) string { return Identify(cs).Name }
 
 // RequireRole returns a copy of cfg whose handshake fails unless the other end has one of the roles. It works
 // for both ends: a watcher asks it of those that call and of those that it calls.

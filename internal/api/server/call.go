@@ -28,7 +28,8 @@ type call struct {
 
 // caller returns who sent the request.
 func (c *call) caller() control.Caller {
-	return control.Caller{Actor: c.actor, Via: c.via, Guard: pki.Role(c.request.TLS) == pki.RoleGuard}
+	identity := pki.Identify(c.request.TLS)
+	return control.Caller{Actor: c.actor, Via: c.via, Guard: identity.Role == pki.RoleGuard, Identity: identity}
 }
 
 // product returns the product name in the request's path.

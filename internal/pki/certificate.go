@@ -1,0 +1,129 @@
+package pki
+
+import (
+	"crypto/sha256"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/textfile"
+)
+
+// Certificate describes a certificate file, for `failoverd tls show` and for the alert on expiry.
+type Certificate struct {
+	Role      string // "" for a root, RoleIssuer for the issuer
+	Name      string
+	Hosts     []string
+	NotBefore time.Time
+	NotAfter  time.Time
+
+	// These are as in Identity.
+	Products []string
+	Key      string
+	Issued   bool
+	Since    time.Time
+}
+
+// Inspect reads the first certificate of a file without verifying it.
+func Inspect(certPath string) (Certificate, error) {
+	cert, err := readCertificate(certPath)
+	if err != nil {
+		return Certificate{}, err
+	}
+	return certificateOf(cert), nil
+}
+
+// Fingerprint returns the SHA-256 of the first certificate.
+func Fingerprint(certPEM []byte) ([]byte, error) {
+	chain, err := parseChain(certPEM)
+	if err != nil {
+		return nil, err
+	}
+	sum := sha256.Sum256(chain[0].Raw)
+	return sum[:], nil
+}
+
+func certificateOf(cert *x509.Certificate) Certificate {
+	c := Certificate{Role: unitOf(cert.Subject), Name: cert.Subject.CommonName, NotBefore: cert.NotBefore, NotAfter: cert.NotAfter,
+		Products: urnValues(cert, productURN), Key: digest(cert.RawSubjectPublicKeyInfo), Issued: unitOf(cert.Issuer) == RoleIssuer,
+		Since: cert.NotBefore}
+	if c.Role == boundOperatorUnit && len(c.Products) > 0 {
+		c.Role = RoleOperator
+	}
+	c.Hosts = append(c.Hosts, cert.DNSNames...)
+	for _, ip := range cert.IPAddresses {
+		c.Hosts = append(c.Hosts, ip.String())
+	}
+	for _, value := range urnValues(cert, sinceURN) {
+		if since, err := time.Parse(time.RFC3339Nano, value); err == nil {
+			c.Since = since
+		}
+	}
+	return c
+}
+
+// unitOf returns the organizational unit if there is exactly one.
+func unitOf(name pkix.Name) string {
+	if len(name.OrganizationalUnit) != 1 {
+		return ""
+	}
+	return name.OrganizationalUnit[0]
+}
+
+// verify checks that the first certificate leads to one of the roots, through the others.
+func verify(chain []*x509.Certificate, roots *x509.CertPool) error {
+	between := x509.NewCertPool()
+	for _, cert := range chain[1:] {
+		between.AddCert(cert)
+	}
+	_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+	return err
+}
+
+func readCertificate(path string) (*x509.Certificate, error) {
+	chain, err := readChain(path)
+	if err != nil {
+		return nil, err
+	}
+	return chain[0], nil
+}
+
+// readChain returns the certificates of a file, at least one.
+func readChain(path string) ([]*x509.Certificate, error) {
+	content, err := textfile.Read(path)
+	if err != nil {
+		return nil, fileError(path, err)
+	}
+	chain, err := parseChain(content)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return chain, nil
+}
+
+func parseChain(content []byte) ([]*x509.Certificate, error) {
+	var chain []*x509.Certificate
+	for block, rest := pem.Decode(content); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type != "CERTIFICATE" {
+			continue
+		}
+		cert, err := x509.ParseCertificate(block.Bytes)
+		if err != nil && len(chain) == 0 {
+			return nil, fmt.Errorf("no readable certificate: %w", err)
+		}
+		if err == nil { // crypto/tls skips the others too
+			chain = append(chain, cert)
+		}
+	}
+	if len(chain) == 0 {
+		return nil, errors.New("holds no CERTIFICATE in PEM form")
+	}
+	return chain, nil
+}
+
+func encodeCertificate(der []byte) []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+}

@@ -1,0 +1,95 @@
+package pki
+
+import (
+	"crypto"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/hex"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Identity is what a verified certificate says about its owner. The zero value is nobody.
+type Identity struct {
+	Role, Name string
+	// Products are those that the certificate is bound to. Without any it is valid for all.
+	Products []string
+	Hosts    []string
+	// Key is the KeyID of the public key. A renewal keeps it.
+	Key string
+	// Issued is true if the issuer signed the certificate, and false if the root did.
+	Issued bool
+
+	// Since is when the key got its first certificate. `tls renew` keeps it.
+	Since   time.Time
+	Expires time.Time
+	// Authority is the KeyID of the root.
+	Authority string
+}
+
+// Identify returns who is at the other end of a connection. That is nobody for a nil state (a plaintext request), without a
+// certificate that our authority signed, and for a certificate without exactly one known role.
+func Identify(cs *tls.ConnectionState) Identity {
+	// Only VerifiedChains proves anything: PeerCertificates is also filled when nothing was verified.
+	if cs == nil || len(cs.VerifiedChains) == 0 {
+		return Identity{}
+	}
+	chain := slices.MinFunc(cs.VerifiedChains, func(a, b []*x509.Certificate) int { return len(a) - len(b) })
+	if len(chain) == 0 {
+		return Identity{}
+	}
+	c, root := certificateOf(chain[0]), chain[len(chain)-1]
+	// The issuer stays what it is when somebody puts its certificate into the CA's file.
+	issued := len(chain) > 2 || c.Issued
+	if !knownRole(c.Role) || (issued && IsPerson(c.Role)) {
+		return Identity{}
+	}
+	return Identity{Role: c.Role, Name: c.Name, Products: c.Products, Hosts: c.Hosts, Key: c.Key, Issued: issued, Since: c.Since,
+		Expires: c.NotAfter, Authority: digest(root.RawSubjectPublicKeyInfo)}
+}
+
+// Covers reports whether the certificate is valid for the product.
+func (i Identity) Covers(product string) bool {
+	return len(i.Products) == 0 || slices.Contains(i.Products, product)
+}
+
+// KeyID returns the SHA-256 of a public key in PKIX form, in hexadecimal. It is empty for what is not a public key.
+func KeyID(public crypto.PublicKey) string {
+	der, err := x509.MarshalPKIXPublicKey(public)
+	if err != nil {
+		return ""
+	}
+	return digest(der)
+}
+
+func digest(der []byte) string {
+	sum := sha256.Sum256(der)
+	return hex.EncodeToString(sum[:])
+}
+
+// Products and the age of the key are URIs among the subject's alternative names, which watchers before 0.3.0 ignore.
+const (
+	productURN = "failoverd:product:"
+	sinceURN   = "failoverd:since:"
+)
+
+func urn(kind, value string) *url.URL {
+	return &url.URL{Scheme: "urn", Opaque: kind + url.PathEscape(value)}
+}
+
+// urnValues returns the values of the certificate's URNs of one kind.
+func urnValues(cert *x509.Certificate, kind string) []string {
+	var values []string
+	for _, uri := range cert.URIs {
+		if value, is := strings.CutPrefix(uri.Opaque, kind); is && uri.Scheme == "urn" {
+			if plain, err := url.PathUnescape(value); err == nil {
+				value = plain
+			}
+			values = append(values, value)
+		}
+	}
+	return values
+}

@@ -1,0 +1,94 @@
+package pki
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+)
+
+// Issuer is the intermediate CA with which the watchers sign the certificates of machines, so that the root's key can stay offline.
+type Issuer struct {
+	cert *x509.Certificate
+	key  *ecdsa.PrivateKey
+}
+
+// ErrNoIntermediate says that a CA may not sign an intermediate, as those that were made before 0.3.0.
+var ErrNoIntermediate = errors.New("this CA may not sign an issuer (its path length is 0)")
+
+// CreateIssuer makes an issuer that is valid as long as the root. It refuses to replace a file that is there (errors.Is fs.ErrExist).
+func CreateIssuer(caCertPath, caKeyPath, certPath, keyPath string) error {
+	root, rootKey, err := loadAuthority(caCertPath, caKeyPath)
+	if err != nil {
+		return err
+	}
+	if root.MaxPathLenZero {
+		return fmt.Errorf("%s: %w; replace the CA, as docs/access.md describes, or go on with `failoverd tls cert`", caCertPath,
+			ErrNoIntermediate)
+	}
+	key, err := generateKey()
+	if err != nil {
+		return err
+	}
+	template, err := authorityTemplate(pkix.Name{CommonName: "failoverd issuer", OrganizationalUnit: []string{RoleIssuer}}, root.NotAfter, 0)
+	if err != nil {
+		return err
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, root, key.Public(), rootKey)
+	if err != nil {
+		return fmt.Errorf("sign the issuer's certificate: %w", err)
+	}
+	return writePair(certPath, keyPath, der, key, false)
+}
+
+// LoadIssuer reads an issuer, and checks that a CA in the file caPath signed it.
+func LoadIssuer(caPath, certPath, keyPath string) (*Issuer, error) {
+	const remedy = "`failoverd tls issuer` makes it, where ca.key is"
+	roots, err := loadPool(caPath)
+	if err != nil {
+		return nil, err
+	}
+	for _, path := range []string{certPath, keyPath} {
+		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("%s: %w; %s", path, fs.ErrNotExist, remedy)
+		}
+	}
+	if _, err := (&pair{certPath: certPath, keyPath: keyPath}).versions(); err != nil { // the key must be private
+		return nil, err
+	}
+	cert, key, err := loadAuthority(certPath, keyPath)
+	if err != nil {
+		return nil, err
+	}
+	if unitOf(cert.Subject) != RoleIssuer {
+		return nil, fmt.Errorf("%s is not an issuer's certificate; %s", certPath, remedy)
+	}
+	if err := verify([]*x509.Certificate{cert}, roots); err != nil {
+		return nil, fmt.Errorf("%s is not signed by %s: %w; %s", certPath, caPath, err, remedy)
+	}
+	return &Issuer{cert, key}, nil
+}
+
+// Sign returns a machine's certificate for the public key, followed by the issuer's own, in PEM form.
+func (i *Issuer) Sign(public crypto.PublicKey, req Request) (chainPEM []byte, err error) {
+	if IsPerson(req.Role) {
+		return nil, fmt.Errorf("the issuer signs no certificate for the role %s; make it with `failoverd tls cert`, where ca.key is", req.Role)
+	}
+	if err := req.check(); err != nil {
+		return nil, err
+	}
+	if now := time.Now(); now.After(i.cert.NotAfter) {
+		return nil, fmt.Errorf("the issuer expired on %s, with its CA; replace both", i.cert.NotAfter.Format(time.DateOnly))
+	}
+	der, err := req.sign(public, i.cert, i.key)
+	if err != nil {
+		return nil, err
+	}
+	return append(encodeCertificate(der), encodeCertificate(i.cert.Raw)...), nil
+}
