@@ -18,7 +18,8 @@ func (c *cli) addCommands(root *cobra.Command) {
 		}
 	}
 	watchers := c.watchersCommand()
-	watchers.AddCommand(c.watchersAddCommand(), c.watchersRemoveCommand(), c.watchersTransferCommand(), c.watchersRecoverCommand())
+	watchers.AddCommand(c.watchersAddCommand(), c.watchersRemoveCommand(), c.watchersTransferCommand(), c.watchersRecoverCommand(),
+		c.watchersBootstrapCommand())
 
 	section("Inspect", c.statusCommand(), c.topologyCommand(), c.historyCommand(), c.explainCommand(), c.doctorCommand(),
 		c.followersCommand(), c.checkCommand(), c.panelCommand())

@@ -22,9 +22,9 @@ func newServeCommand() *cobra.Command {
 the other watchers. The leader also promotes servers, repairs chains and publishes the
 config.
 
-At the very first start of an installation, all watchers need --bootstrap, in any order.
-Never use it again: a watcher that lost its disk would found a second cluster. Without the
-flag it joins the others.`,
+A watcher without state waits until the others reach it. In a new installation, run
+"failoverd watchers bootstrap" once on each watcher's machine, or give --bootstrap. Never
+leave the flag in place: a watcher that lost its disk could found a second cluster.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := config.Load(path)

@@ -181,6 +181,10 @@ func choose(status *api.Status, only []string) error {
 
 // printHead prints the leader and the state of the published config.
 func (c *cli) printHead(s api.Status) {
+	if len(s.Watchers) == 0 && s.Leader.ID == "" {
+		c.sayNoCluster(s.Watcher)
+		return
+	}
 	voters := 0
 	for _, w := range s.Watchers {
 		if w.Voter {

@@ -44,7 +44,9 @@ func (c *cli) watchersCommand() *cobra.Command {
 				t.row(cell{w.ID, console.Bold}, cell{role, look}, plain(w.Raft), plain(w.API), plain(heard))
 			}
 			c.printTable(t)
-			if status.Leader.ID == "" {
+			if len(status.Watchers) == 0 {
+				c.sayNoCluster(status.Watcher)
+			} else if status.Leader.ID == "" {
 				c.say("", c.paint(console.Bad, "no watcher leads")+": this is what "+status.Watcher+" knows; a majority must be up and see each other")
 			}
 			return nil

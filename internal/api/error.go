@@ -74,6 +74,8 @@ func (e *Error) Is(target error) bool {
 
 // The values of Error.Help for the codes NoQuorum, UnknownOutcome and Stale.
 const (
+	HelpNoCluster = "for a new installation run \"failoverd watchers bootstrap\" on the machine of each watcher; " +
+		"a watcher that lost its disk waits for the leader, and a further one for \"failoverd watchers add\""
 	HelpNoQuorum = "a majority of the watchers must be up and see each other: run \"failoverd watchers\" against each of them"
 	HelpUnknown  = "the change may or may not have happened, do not repeat it blindly: " +
 		"run \"failoverd status\" and \"failoverd history\" to see"

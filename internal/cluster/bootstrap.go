@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 
@@ -48,6 +49,27 @@ func (n *Node) bootstrap(conf *raft.Config) error {
 		n.log.Warn("cluster exists already, joining it without a vote until caught up", "id", n.cfg.ID, "known_by", by)
 	}
 	return s.setJoining(true)
+}
+
+// Found does at a running node what Config.Bootstrap does at the start, with the same care. It does nothing at a node that has
+// state, or when another founder knows of an election.
+func (n *Node) Found() error {
+	if err := n.cfg.checkFounders(); err != nil {
+		return err
+	}
+	if by := n.founded(); by != "" {
+		return fmt.Errorf("%s knows of a cluster: this watcher waits until the leader reaches it", by)
+	}
+	err := n.raft.BootstrapCluster(founders(n.cfg.Peers)).Error()
+	if errors.Is(err, raft.ErrCantBootstrap) { // a leader reached it first
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("found the cluster in %s: %w", n.cfg.Dir, err)
+	}
+	n.transport.vote()
+	n.log.Info("cluster founded", "id", n.cfg.ID, "peers", len(n.cfg.Peers))
+	return n.store.setJoining(false)
 }
 
 // founded asks the other founders whether the cluster has had an election. It returns the ID of one that says so, or "".

@@ -44,6 +44,13 @@ func (g *guard) openTo(r *raft.Raft, joining bool, joined func(), yields func(*r
 	g.silent, g.applied, g.joined, g.yields = joining, r.AppliedIndex, joined, yields
 }
 
+// vote ends the silence of a node that founded the cluster while it ran.
+func (g *guard) vote() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.silent = false
+}
+
 func (g *guard) isSilent() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -145,3 +145,19 @@ func TestWatcherWithoutFlagFoundsNothing(t *testing.T) {
 	_, err := m.Apply(within(t, timeout), []byte("x"))
 	assert.ErrorIs(t, err, ErrNoQuorum)
 }
+
+func TestWatchersThatWaitCanFoundTheCluster(t *testing.T) {
+	c := prepareTrio(t, "a", "b", "c")
+	for id, m := range c.members {
+		m.cfg.Bootstrap = false
+		c.open(id)
+	}
+	require.NoError(t, c.members["a"].Found())
+	require.NoError(t, c.members["b"].Found())
+	c.apply(c.leader(), precious)
+	assert.ErrorContains(t, c.members["c"].Found(), "knows of a cluster")
+	for _, m := range c.members {
+		c.hold(m, precious)
+	}
+	assert.False(t, c.members["a"].store.joining())
+}

@@ -167,6 +167,10 @@ func (c Config) check() error {
 	if !c.Bootstrap {
 		return nil
 	}
+	return c.checkFounders()
+}
+
+func (c Config) checkFounders() error {
 	ids, addrs := map[string]bool{}, map[string]bool{}
 	for _, p := range c.Peers {
 		if p.ID == "" || p.Addr == "" {

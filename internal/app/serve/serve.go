@@ -84,6 +84,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		return err
 	}
 	peers.node = node
+	go awaitCluster(ctx, node, cfg.Data, p.log)
 	dog.onExit(node.LetGo)
 	watched, unwatch := context.WithCancel(context.Background()) // outlives ctx, to watch the shutdown too
 	defer unwatch()

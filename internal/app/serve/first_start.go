@@ -1,0 +1,83 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cluster"
+	"github.com/failoverd/failoverd/internal/host/owned"
+	"github.com/failoverd/failoverd/internal/host/retry"
+)
+
+const (
+	// firstStartMark is the file in the data directory that lets a watcher without state found the cluster.
+	firstStartMark = "bootstrap"
+	// markEvery is how often a watcher without state looks for the mark, and remindEvery how often it logs that it waits.
+	markEvery   = 200 * time.Millisecond
+	remindEvery = time.Minute
+)
+
+// MarkFirstStart lets the watcher of dataDir found the cluster, as --bootstrap does: at once if it runs, else at its next start.
+// The watcher removes the mark as soon as it has state. The mark belongs to the owner of dataDir. If dataDir is missing it is
+// made, and systemd gives both to the unit's user.
+func MarkFirstStart(dataDir string) error {
+	if err := owned.MkdirAll(dataDir, 0o700); err != nil {
+		return fmt.Errorf("mark the first start: %w", err)
+	}
+	path := filepath.Join(dataDir, firstStartMark)
+	mark, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) // root follows no link of the service's user
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("mark the first start: %w", err)
+	}
+	owned.Adopt(path)
+	return mark.Close()
+}
+
+// founder is the part of a Raft node that a first start needs.
+type founder interface {
+	Peers() []cluster.Peer
+	Found() error
+}
+
+// awaitCluster founds the cluster when the mark appears, and logs what helps while the watcher is a member of none.
+// A member removes the mark, also one that is made later: it must not outlive the state. It returns when ctx is done.
+func awaitCluster(ctx context.Context, node founder, dataDir string, log hclog.Logger) {
+	path := filepath.Join(dataDir, firstStartMark)
+	var reminded time.Time
+	for {
+		_, err := os.Lstat(path)
+		marked, member := err == nil, len(node.Peers()) > 0
+		pause, due := markEvery, time.Since(reminded) >= remindEvery
+		switch {
+		case member && marked:
+			if err := os.Remove(path); err != nil && due {
+				reminded = time.Now()
+				log.Warn("mark of the first start not removed", "error", err)
+			}
+		case member:
+			pause = 10 * markEvery
+		case marked:
+			if err := node.Found(); err != nil && due {
+				reminded = time.Now()
+				log.Error("cluster not founded", "error", err)
+			}
+		case due:
+			reminded = time.Now()
+			log.Warn("this watcher is a member of no cluster and waits", "help", api.HelpNoCluster)
+		}
+		if !retry.Sleep(ctx, pause) {
+			return
+		}
+	}
+}
