@@ -5,9 +5,37 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"syscall"
 	"time"
 )
+
+// Cached returns the path of name in the cache directory. If nothing is there, one process at a time calls build with an empty
+// directory, which gets the name when build succeeded.
+func Cached(ctx context.Context, name string, waiting func(), build func(dir string) error) (string, error) {
+	cache, err := CacheDir()
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(cache, name)
+	unlock, err := lockFile(ctx, path+".lock", waiting)
+	if err != nil {
+		return "", err
+	}
+	defer unlock()
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	made := path + ".new"
+	if err := errors.Join(os.RemoveAll(made), os.Mkdir(made, 0o755)); err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(made)
+	if err := build(made); err != nil {
+		return "", err
+	}
+	return path, os.Rename(made, path)
+}
 
 // lockFile takes an exclusive lock on path, which the kernel releases when this process ends. It calls waiting
 // once if another process holds the lock. Errors: the path cannot be opened, or ctx ended first.

@@ -38,9 +38,10 @@ const (
 // netnsLock is the file a chain holds locked while its namespaces live.
 const netnsLock = "failoverd-netns-*.lock"
 
-func (c *Chain) placeInNamespaces(ctx context.Context) error {
+// newNamespaces makes the bridge, without any host.
+func newNamespaces(ctx context.Context) (*namespaces, error) {
 	if os.Getuid() != 0 {
-		return errors.New("network namespaces need root")
+		return nil, errors.New("network namespaces need root")
 	}
 	sweepNamespaces(ctx)
 	n := &namespaces{id: fmt.Sprintf("fd%06x", rand.IntN(1<<24)), hosts: map[string]string{},
@@ -48,16 +49,25 @@ func (c *Chain) placeInNamespaces(ctx context.Context) error {
 	lock := filepath.Join(os.TempDir(), strings.Replace(netnsLock, "*", n.id, 1))
 	unlock, err := lockFile(ctx, lock, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	n.unlock = func() { os.Remove(lock); unlock() }
-	c.spaces = n
 	if err := n.ip(ctx, "", "netns add ID-hub", "link add ID type veth peer name outside netns ID-hub",
 		"addr add NET254/24 dev ID", "link set ID up",
 		"-n ID-hub link add name bridge0 type bridge", "-n ID-hub link set bridge0 up",
 		"-n ID-hub link set outside master bridge0", "-n ID-hub link set outside up"); err != nil {
+		n.close()
+		return nil, err
+	}
+	return n, nil
+}
+
+func (c *Chain) placeInNamespaces(ctx context.Context) error {
+	n, err := newNamespaces(ctx)
+	if err != nil {
 		return err
 	}
+	c.spaces = n
 	for _, s := range c.Servers {
 		if s.Host, err = n.host(ctx, s.Name); err != nil {
 			return err

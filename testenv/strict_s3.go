@@ -47,11 +47,16 @@ const (
 // progress may be nil. The error is ErrNoStrictS3 when there is no program, or when dir is on a file system without
 // extended attributes: with a directory for them instead, it loses updates of racing If-Match writers.
 func NewStrictS3(ctx context.Context, dir string, locks bool, progress func(string)) (*StrictS3, error) {
+	return NewStrictS3At(ctx, "127.0.0.1", dir, locks, progress)
+}
+
+// NewStrictS3At serves on a free port of an address of this machine, for clients in network namespaces.
+func NewStrictS3At(ctx context.Context, host, dir string, locks bool, progress func(string)) (*StrictS3, error) {
 	path, err := findVersitygw(ctx, progress)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoStrictS3, err)
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
 		return nil, err
 	}

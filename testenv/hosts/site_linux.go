@@ -1,0 +1,266 @@
+package hosts
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/failoverd/failoverd/testenv"
+)
+
+var (
+	//go:embed boot.sh
+	bootScript []byte
+	//go:embed janitor.sh
+	janitorScript string
+)
+
+// Site is four hosts, db1 to db4, and their object store. Each host runs MySQL as Debian installs it; db4 has nginx and PHP too.
+// Nothing of it outlives this program.
+type Site struct {
+	Hosts  []*Host
+	Subnet *testenv.Subnet
+	Store  *testenv.StrictS3
+	// Share is a directory of this machine that each host has as /mnt.
+	Share string
+
+	dir, root, cgroup string
+	nspawn, libraries string
+	janitor           *exec.Cmd
+	leash             io.Closer // the janitor begins when this is closed
+}
+
+// Unavailable says why this machine cannot run hosts, or is nil.
+func Unavailable(ctx context.Context) error {
+	if err := testenv.NetnsWorks(); err != nil {
+		return err
+	}
+	for _, tool := range []string{"nsenter", "setpriv", "git"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			return fmt.Errorf("hosts under systemd need the program %s", tool)
+		}
+	}
+	if _, err := cgroups(); err != nil {
+		return err
+	}
+	return run("hosts under systemd need namespaces",
+		exec.CommandContext(ctx, "unshare", "--mount", "--net", "--cgroup", "--pid", "--fork", "--mount-proc", "true"))
+}
+
+// cgroups finds the machine's unified hierarchy.
+func cgroups() (string, error) {
+	for _, dir := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified"} {
+		var fs unix.Statfs_t
+		if unix.Statfs(dir, &fs) == nil && fs.Type == unix.CGROUP2_SUPER_MAGIC && unix.Access(dir, unix.W_OK) == nil {
+			return dir, nil
+		}
+	}
+	return "", errors.New("hosts under systemd need a writable cgroup2 file system")
+}
+
+// Prepare fills the caches, so that the next Up of this tree's package takes seconds.
+func Prepare(ctx context.Context, progress func(string)) error {
+	if err := Unavailable(ctx); err != nil {
+		return err
+	}
+	if err := new(Site).findTools(ctx, progress); err != nil {
+		return err
+	}
+	_, err := Package(ctx, progress)
+	return err
+}
+
+// Up boots new hosts and installs the package deb on each. It returns when MySQL runs on all of them.
+func Up(ctx context.Context, deb string, progress func(string)) (*Site, error) {
+	if err := Unavailable(ctx); err != nil {
+		return nil, err
+	}
+	s := &Site{}
+	if err := s.findTools(ctx, progress); err != nil {
+		return nil, err
+	}
+	err := s.prepare(ctx, progress)
+	if err == nil {
+		err = Each(s.Hosts, func(h *Host) error { return h.Boot(ctx) })
+	}
+	if err == nil {
+		_, err = s.Install(ctx, deb, s.Hosts...)
+	}
+	if err == nil {
+		err = Each(s.Hosts, func(h *Host) error { return h.AwaitStarted(ctx) })
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (s *Site) findTools(ctx context.Context, progress func(string)) (err error) {
+	if s.root, err = Root(ctx, progress); err != nil {
+		return err
+	}
+	tools, err := testenv.FindTools(ctx, "systemd-container", progress, "systemd-container")
+	if err != nil {
+		return err
+	}
+	private, _ := filepath.Glob(tools.Root + "/usr/lib/*-linux-gnu/systemd")
+	s.libraries = strings.Join(append(private, strings.TrimPrefix(tools.Env[0], "LD_LIBRARY_PATH=")), ":")
+	s.nspawn, err = tools.Path("systemd-nspawn")
+	return err
+}
+
+// prepare makes all that the hosts need before they boot.
+func (s *Site) prepare(ctx context.Context, progress func(string)) (err error) {
+	names := []string{"db1", "db2", "db3", "db4"}
+	if s.Subnet, err = testenv.NewSubnet(ctx, names...); err != nil {
+		return err
+	}
+	hierarchy, err := cgroups()
+	if err != nil {
+		return err
+	}
+	id := "failoverd-hosts-" + s.Subnet.ID()
+	s.dir, s.cgroup = filepath.Join(os.TempDir(), id), filepath.Join(hierarchy, id)
+	if err := s.startJanitor(); err != nil {
+		return err
+	}
+	s.Share = filepath.Join(s.dir, "share")
+	store := filepath.Join(s.dir, "store")
+	if err := errors.Join(os.Mkdir(s.dir, 0o700), os.Mkdir(s.Share, 0o755), os.Mkdir(store, 0o755),
+		os.WriteFile(filepath.Join(s.dir, "boot.sh"), bootScript, 0o644)); err != nil {
+		return err
+	}
+	for _, name := range names {
+		s.Hosts = append(s.Hosts, &Host{Name: name, Address: s.Subnet.Address(name), site: s})
+	}
+	s.Store, err = testenv.NewStrictS3At(ctx, s.Subnet.Machine(), store, false, progress)
+	return err
+}
+
+func (s *Site) startJanitor() error {
+	janitor := exec.Command("bash", "-c", janitorScript, "janitor.sh", s.dir, s.cgroup, s.Subnet.ID())
+	janitor.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	leash, err := janitor.StdinPipe()
+	if err != nil {
+		return err
+	}
+	if err := janitor.Start(); err != nil {
+		return err
+	}
+	s.janitor, s.leash = janitor, leash
+	return nil
+}
+
+// Host returns the host of a name, or nil.
+func (s *Site) Host(name string) *Host {
+	for _, h := range s.Hosts {
+		if h.Name == name {
+			return h
+		}
+	}
+	return nil
+}
+
+// Variables are NAME=value for scripts: DB1 to DB4 are the hosts' addresses, STORE is a URL of the store, and "export $KEYS" gives
+// access to it.
+func (s *Site) Variables() []string {
+	all := []string{"STORE=" + s.Store.URL("site"),
+		"KEYS=AWS_ACCESS_KEY_ID=" + s.Store.AccessKey + " AWS_SECRET_ACCESS_KEY=" + s.Store.SecretKey}
+	for _, h := range s.Hosts {
+		all = append(all, strings.ToUpper(h.Name)+"="+h.Address)
+	}
+	return all
+}
+
+// Assignments is the beginning of a script that has the Variables.
+func (s *Site) Assignments() string {
+	var script strings.Builder
+	for _, variable := range s.Variables() {
+		script.WriteString(strings.Replace(variable, "=", "='", 1) + "'; ")
+	}
+	return script.String()
+}
+
+// Install installs a package on some hosts at once, also over the same version, and returns what apt printed.
+func (s *Site) Install(ctx context.Context, deb string, hosts ...*Host) (string, error) {
+	content, err := os.ReadFile(deb)
+	if err != nil {
+		return "", err
+	}
+	if err := os.WriteFile(filepath.Join(s.Share, "failoverd.deb"), content, 0o644); err != nil {
+		return "", err
+	}
+	var mu sync.Mutex
+	var said strings.Builder
+	err = Each(hosts, func(h *Host) error {
+		out, err := h.Run(ctx, "apt-get install -y --reinstall /mnt/failoverd.deb")
+		mu.Lock()
+		defer mu.Unlock()
+		said.WriteString(out)
+		return err
+	})
+	return said.String(), err
+}
+
+// SaveJournals writes each host's journal, and the logs of its MySQL and its console, into dir.
+func (s *Site) SaveJournals(ctx context.Context, dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return Each(s.Hosts, func(h *Host) error {
+		if !h.powered() { // only the host's own journalctl is sure to read its files
+			if err := h.Boot(ctx); err != nil {
+				return err
+			}
+		}
+		journal, err := h.Run(ctx, "journalctl --no-pager --output short-precise")
+		mysql, _ := h.Run(ctx, "cat /var/log/mysql/error.log")
+		name := filepath.Join(dir, h.Name)
+		return errors.Join(err, os.WriteFile(name+".journal", []byte(journal), 0o644), os.WriteFile(name+".mysql", []byte(mysql), 0o644),
+			os.WriteFile(name+".console", []byte(h.machine.Output()), 0o644))
+	})
+}
+
+// Close kills the hosts and removes their disks.
+func (s *Site) Close() error {
+	for _, h := range s.Hosts {
+		if h.machine != nil {
+			h.machine.Kill()
+		}
+	}
+	if s.Store != nil {
+		s.Store.Close()
+	}
+	if s.Subnet != nil {
+		s.Subnet.Close()
+	}
+	if s.janitor == nil {
+		return nil
+	}
+	s.leash.Close()
+	if err := s.janitor.Wait(); err != nil {
+		return fmt.Errorf("remove %s: %w", s.cgroup, err)
+	}
+	return nil
+}
+
+// Each calls f for all hosts at once.
+func Each(hosts []*Host, f func(*Host) error) error {
+	failures := make([]error, len(hosts))
+	var all sync.WaitGroup
+	for i, h := range hosts {
+		all.Go(func() { failures[i] = f(h) })
+	}
+	all.Wait()
+	return errors.Join(failures...)
+}
