@@ -182,13 +182,13 @@ func (s *Site) Variables() []string {
 	return all
 }
 
-// Assignments is the beginning of a script that has the Variables.
+// Assignments is the beginning of a script that has the Variables, and those in /mnt/operator.env if there is such a file.
 func (s *Site) Assignments() string {
 	var script strings.Builder
 	for _, variable := range s.Variables() {
 		script.WriteString(strings.Replace(variable, "=", "='", 1) + "'; ")
 	}
-	return script.String()
+	return script.String() + "[ ! -f /mnt/operator.env ] || . /mnt/operator.env; "
 }
 
 // Install installs a package on some hosts at once, also over the same version, and returns what apt printed.

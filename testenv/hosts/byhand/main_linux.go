@@ -21,6 +21,7 @@ const usage = `usage, as root and inside the repository:
   byhand up [COMMAND...]   boot db1 to db4 with this tree's package, until COMMAND ends, or until "down" or Ctrl-C
   byhand prepare           only build what "up" needs
   byhand on N SCRIPT       run a script on dbN; it has DB1 to DB4 (addresses), STORE (a URL), and the store's keys as KEYS
+  byhand by-files          set up the product shop by files; "on" then has the variables of an operator
   byhand install           build this tree's package again, and install it everywhere
   byhand power-off|boot|reboot|unplug|plug N
   byhand cut N M           drop the packets between two hosts, until "heal"
@@ -139,6 +140,8 @@ func (c *Console) Do(args []string, line *[]string) (err error) {
 		return nil
 	case verb == "heal" && len(args) == 1:
 		return subnet.Heal()
+	case verb == "by-files" && len(args) == 1:
+		return c.site.SetUpByFiles(ctx)
 	case len(args) < 2:
 		return errors.New(usage)
 	case verb == "install":
