@@ -23,11 +23,13 @@ func TestUserDataWritesGoodConfigurations(t *testing.T) {
 		"/etc/failoverd/dump.yaml":              func(path string) error { _, err := config.LoadDump(path); return err },
 		"/etc/failoverd/follow.yaml":            func(path string) error { _, err := follow.Load(path); return err },
 		"/etc/failoverd/shop-db.json.tmpl":      nil,
+		"/etc/failoverd/guard.env":              nil,
+		"/etc/failoverd/token":                  nil,
 		"/etc/mysql/mysql.conf.d/zz-server.cnf": nil,
 	}
 	files, err := filepath.Glob("cloud-init/*.yaml")
 	require.NoError(t, err)
-	require.Len(t, files, 4)
+	require.Len(t, files, 5)
 	seen := 0
 	for _, file := range files {
 		var data struct {
@@ -45,6 +47,9 @@ func TestUserDataWritesGoodConfigurations(t *testing.T) {
 			}
 		}
 		assert.Equal(t, "set -eu", data.Run[0], "%s: cloud-init makes one script of the commands, and what fails must end it", file)
+		for _, command := range data.Run {
+			assert.NotRegexp(t, `^[^(].*&&`, command, "%s: set -e ignores a failure on the left of &&", file)
+		}
 		out, err := exec.CommandContext(t.Context(), "sh", "-n", "-c", strings.Join(data.Run, "\n")).CombinedOutput()
 		assert.NoError(t, err, "%s: %s", file, out)
 	}

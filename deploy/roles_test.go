@@ -58,9 +58,11 @@ func TestAnsibleTakesTheRole(t *testing.T) {
 	program, err := tools.Path("ansible-playbook")
 	require.NoError(t, err)
 	t.Chdir("ansible")
-	out := interpreted(t, tools, "python3", program, "--syntax-check", "--inventory", "hosts.yml", "site.yml")
-	assert.Contains(t, out, "playbook: site.yml")
-	assert.NotContains(t, out, "WARNING")
+	for playbook, inventory := range map[string]string{"site.yml": "hosts.yml", "enroll.yml": "enroll-hosts.yml"} {
+		out := interpreted(t, tools, "python3", program, "--syntax-check", "--inventory", inventory, playbook)
+		assert.Contains(t, out, "playbook: "+playbook)
+		assert.NotContains(t, out, "WARNING")
+	}
 }
 
 func TestPuppetTakesTheModule(t *testing.T) {
@@ -125,8 +127,8 @@ func TestANewServerGetsItsAccountsOnce(t *testing.T) {
 
 // TestTheRoleHasTheFilesThatItCopies: Ansible's own syntax check does not look for them.
 func TestTheRoleHasTheFilesThatItCopies(t *testing.T) {
-	copied := regexp.MustCompile(`\{file: ([^,]+),`).FindAllStringSubmatch(read(t, "ansible/roles/failoverd/tasks/database.yml"), -1)
-	require.NotEmpty(t, copied)
+	copied := regexp.MustCompile(`(?:file|src): ([a-z-]+\.conf)`).FindAllStringSubmatch(read(t, "ansible/roles/failoverd/tasks/database.yml"), -1)
+	require.Len(t, copied, 3)
 	for _, m := range copied {
 		assert.FileExists(t, "ansible/roles/failoverd/files/"+m[1])
 	}

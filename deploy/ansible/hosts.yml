@@ -1,4 +1,5 @@
-# The machines of an installation. Passwords come from a vault: ansible-vault create group_vars/all/vault.yml
+# The machines of an installation whose certificates and configuration you make yourself. enroll-hosts.yml is the short way.
+# Passwords come from a vault: ansible-vault create group_vars/all/vault.yml
 all:
   vars:
     failoverd_accounts:
@@ -45,6 +46,12 @@ watchers:
 databases:
   vars:
     failoverd_product: shop
+    # failoverd tls cert --role guard --name shop-5
+    failoverd_guard:
+      endpoints: ["10.0.0.11:7480", "10.0.1.11:7480", "10.0.2.11:7480"]
+      ca: files/ca.crt
+      cert: "files/{{ inventory_hostname }}.crt"
+      key: "files/{{ inventory_hostname }}.key"
   hosts:
     shop-5: {ansible_host: 10.0.1.25, failoverd_zone: b}
 

@@ -31,7 +31,10 @@ runcmd:
   - echo "0000000000000000000000000000000000000000000000000000000000000000  /run/failoverd.deb" | sha256sum -c   # from SHA256SUMS
   - apt-get install -y /run/failoverd.deb
   - (umask 077 && curl -fsSo /run/secrets.tar https://secrets.example.net/w1.tar)
-  - tar -xf /run/secrets.tar --no-same-owner -C /etc/failoverd && rm /run/secrets.tar
-  - chown root:failoverd /etc/failoverd/*.key && chmod 640 /etc/failoverd/*.key && chmod -R go= /etc/failoverd/secrets
+  - tar -xf /run/secrets.tar --no-same-owner -C /etc/failoverd
+  - rm /run/secrets.tar
+  - chown root:failoverd /etc/failoverd/*.key
+  - chmod 640 /etc/failoverd/*.key
+  - chmod -R go= /etc/failoverd/secrets
   - failoverd serve --check
   - systemctl enable --now failoverd-watcher

@@ -28,7 +28,8 @@ runcmd:
   - echo "0000000000000000000000000000000000000000000000000000000000000000  /run/failoverd.deb" | sha256sum -c   # from SHA256SUMS
   - apt-get install -y /run/failoverd.deb
   - (umask 077 && curl -fsSo /run/secrets.tar https://secrets.example.net/web1.tar)
-  - tar -xf /run/secrets.tar --no-same-owner -C /etc/failoverd && rm /run/secrets.tar
+  - tar -xf /run/secrets.tar --no-same-owner -C /etc/failoverd
+  - rm /run/secrets.tar
   - chmod 600 /etc/failoverd/*.key
   - mkdir -p /etc/shop
   - systemctl enable --now failoverd-follow

@@ -13,6 +13,8 @@
 # @param seat      What it is for: slave or dump.
 # @param zone      Its failure domain.
 # @param operator  The environment with which "failoverd server add" reaches the watchers: FAILOVERD_ENDPOINTS=… and so on.
+# @param guard     Guard and rewind: the watchers, and the sources of a certificate from "failoverd tls cert --role guard --name SERVER".
+#                  Without it neither is set up, unless the host has a guard.env of yours.
 class failoverd::database (
   Hash[Enum['probe', 'control', 'replication'], Struct[{ user => String, password => Variant[String, Sensitive[String]] }]] $accounts,
   Array[String] $packages = ['mysql-server'],
@@ -27,6 +29,7 @@ class failoverd::database (
   Enum['slave', 'dump'] $seat = 'slave',
   String $zone = '',
   Array[String] $operator = [],
+  Optional[Struct[{ endpoints => Array[String], ca => String, cert => String, key => String }]] $guard = undef,
 ) {
   include failoverd
 
@@ -46,8 +49,21 @@ class failoverd::database (
     path        => $path,
     require     => Package[$failoverd::package],
   }
-  -> package { $packages:
-    ensure => installed,
+  -> class { 'failoverd::mysql':
+    packages  => $packages,
+    unit      => $unit,
+    directory => regsubst($conf, '/[^/]*$', ''),
+    is_new    => 'test -s /etc/failoverd/accounts.sql',
+  }
+  contain failoverd::mysql
+
+  if $guard {
+    class { 'failoverd::guard':
+      *       => $guard,
+      require => Class['failoverd::mysql'],
+      before  => File["/etc/systemd/system/${unit}.service.d/failoverd-rewind.conf"],
+    }
+    contain failoverd::guard
   }
 
   $octets = String($facts['networking']['ip']).split('[.]').map |String $octet| { Integer($octet, 10) }
@@ -58,20 +74,17 @@ class failoverd::database (
   $common = regsubst(regsubst(file('failoverd/my.cnf'), '^server_id = .*$', "server_id = ${number}"), '^report_host = .*$', "report_host = ${host}")
   $further = $settings.map |String $name, Variant[String, Integer] $value| { "${name} = ${value}\n" }
 
-  # mkdir -p: other modules may have these directories as well.
-  $settings_in = regsubst($conf, '/[^/]*$', '')
+  # mkdir -p: other modules may have this directory as well.
   $drop_ins = "/etc/systemd/system/${unit}.service.d"
-  [$drop_ins, $settings_in].each |String $directory| {
-    exec { "mkdir -p ${directory}":
-      creates => $directory,
-      path    => $path,
-      require => Package[$packages],
-    }
+  exec { "mkdir -p ${drop_ins}":
+    creates => $drop_ins,
+    path    => $path,
+    require => Class['failoverd::mysql'],
   }
   file { $conf:
-    content => "${common}\n${further.join('')}",
+    content => "${common}\n[mysqld]\n${further.join('')}",
     mode    => '0644',
-    require => Exec["mkdir -p ${settings_in}"],
+    require => Class['failoverd::mysql'],
   }
   file { "${drop_ins}/failoverd.conf":
     content => file('failoverd/mysqld-stop.conf'),
@@ -79,6 +92,7 @@ class failoverd::database (
     require => Exec["mkdir -p ${drop_ins}"],
   }
   file { "${drop_ins}/failoverd-rewind.conf":
+    ensure  => if $guard or $facts['failoverd_guard_env'] { 'file' } else { 'absent' },
     content => file('failoverd/mysqld-rewind.conf'),
     mode    => '0644',
     require => Exec["mkdir -p ${drop_ins}"],

@@ -1,4 +1,4 @@
-# @summary A watcher. Its very first start needs --bootstrap, by hand: see docs/getting-started.md.
+# @summary A watcher. With files of yours; the very first start needs --bootstrap, by hand. failoverd::enroll is the short way.
 #
 # @param configuration  The content of watcher.yaml, as in docs/configuration.md.
 class failoverd::watcher (

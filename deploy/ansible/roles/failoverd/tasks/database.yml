@@ -7,6 +7,11 @@
 - name: Accounts for a new server
   ansible.builtin.command:
     argv:
+      # Ansible's "environment" would put the passwords into a command line.
+      - /bin/sh
+      - -c
+      - for of in PROBE CONTROL REPLICATION; do IFS= read -r it; export "FAILOVERD_${of}_PASSWORD=$it"; done; exec "$@"
+      - sh
       - failoverd
       - grants
       - --init-file=/etc/failoverd/accounts.sql
@@ -14,10 +19,10 @@
       - "--control-user={{ failoverd_accounts.control.user }}"
       - "--replication-user={{ failoverd_accounts.replication.user }}"
     creates: /etc/failoverd/accounts.sql
-  environment:
-    FAILOVERD_PROBE_PASSWORD: "{{ failoverd_accounts.probe.password }}"
-    FAILOVERD_CONTROL_PASSWORD: "{{ failoverd_accounts.control.password }}"
-    FAILOVERD_REPLICATION_PASSWORD: "{{ failoverd_accounts.replication.password }}"
+    stdin: |-
+      {{ failoverd_accounts.probe.password }}
+      {{ failoverd_accounts.control.password }}
+      {{ failoverd_accounts.replication.password }}
   no_log: true
   when: not failoverd_mysql_uuid.stat.exists
 
@@ -26,19 +31,25 @@
     path: /etc/failoverd/accounts.sql
   register: failoverd_accounts_file
 
-- name: MySQL
-  ansible.builtin.package:
-    name: "{{ failoverd_mysql_packages }}"
-    state: present
+- name: Install MySQL
+  ansible.builtin.include_tasks: mysql.yml
+  vars:
+    failoverd_mysql_new: "{{ failoverd_accounts_file.stat.size | default(0) > 0 }}"
 
-- name: Directories of the drop-ins and of my.cnf
+- name: Set up the guard
+  ansible.builtin.include_tasks: guard.yml
+  when: failoverd_guard | length > 0
+
+- name: Whether rewind can reach the watchers
+  ansible.builtin.stat:
+    path: /etc/failoverd/guard.env
+  register: failoverd_guard_file
+
+- name: Directory of the drop-ins
   ansible.builtin.file:
-    path: "{{ item }}"
+    path: "/etc/systemd/system/{{ failoverd_mysql_unit }}.service.d"
     state: directory
     mode: "0755"
-  loop:
-    - "/etc/systemd/system/{{ failoverd_mysql_unit }}.service.d"
-    - "{{ failoverd_mysql_conf | dirname }}"
 
 - name: A clean stop acknowledges nothing, and a new server gets the accounts
   ansible.builtin.copy:
@@ -47,11 +58,26 @@
     mode: "0644"
   loop:
     - {file: mysqld-stop.conf, name: failoverd.conf}
-    - {file: mysqld-rewind.conf, name: failoverd-rewind.conf}
     - {file: mysqld-accounts.conf, name: failoverd-accounts.conf}
   loop_control:
     label: "{{ item.name }}"
   notify: [Reload systemd, Reload MySQL]
+
+- name: A crashed master is rewound
+  ansible.builtin.copy:
+    src: mysqld-rewind.conf
+    dest: "/etc/systemd/system/{{ failoverd_mysql_unit }}.service.d/failoverd-rewind.conf"
+    mode: "0644"
+  when: failoverd_guard | length > 0 or failoverd_guard_file.stat.size | default(0) > 0
+  register: failoverd_rewind
+  notify: Reload systemd
+
+- name: No rewind without a certificate
+  ansible.builtin.file:
+    path: "/etc/systemd/system/{{ failoverd_mysql_unit }}.service.d/failoverd-rewind.conf"
+    state: absent
+  when: failoverd_rewind is skipped
+  notify: Reload systemd
 
 - name: Settings of MySQL
   ansible.builtin.copy:
@@ -59,6 +85,7 @@
       {{ lookup('ansible.builtin.file', 'my.cnf')
          | regex_replace('(?m)^server_id = .*$', 'server_id = ' ~ failoverd_mysql_server_id | trim)
          | regex_replace('(?m)^report_host = .*$', 'report_host = ' ~ failoverd_mysql_host) }}
+      [mysqld]
       {% for name, value in failoverd_mysql_settings | dictsort %}
       {{ name }} = {{ value }}
       {% endfor %}
@@ -73,7 +100,7 @@
   ansible.builtin.systemd:
     name: "{{ failoverd_mysql_unit }}"
     state: restarted
-  when: failoverd_start and failoverd_accounts_file.stat.exists and failoverd_accounts_file.stat.size > 0
+  when: failoverd_start and failoverd_accounts_file.stat.exists and failoverd_accounts_file.stat.size > 0 and not failoverd_mysql_missing
 
 # Data, replication and rotation. It returns when the server serves.
 - name: Server enters its chain

@@ -1,12 +1,14 @@
 - name: Package from a file (Debian)
   ansible.builtin.apt:
     deb: "{{ failoverd_package }}"
+  register: failoverd_deb
   when: failoverd_package.endswith('.deb')
 
 - name: Package
   ansible.builtin.package:
     name: "{{ failoverd_package }}"
     state: present
+  register: failoverd_other_package
   when: not failoverd_package.endswith('.deb')
 
 - name: Certificates, keys and templates

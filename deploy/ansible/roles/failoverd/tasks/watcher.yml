@@ -14,7 +14,7 @@
 
 # Only the three that begin an installation found a cluster. The drop-in is gone with the next boot, and right after the start.
 - name: The very first start
-  when: failoverd_start and failoverd_bootstrap and not failoverd_raft.stat.exists
+  when: failoverd_start and failoverd_bootstrap and not failoverd_raft.stat.exists and not failoverd_missing
   block:
     - name: Directory of the drop-in
       ansible.builtin.file:
@@ -46,3 +46,4 @@
     name: failoverd-watcher
     enabled: true
     state: "{{ 'started' if failoverd_start else omit }}"
+  when: not failoverd_missing

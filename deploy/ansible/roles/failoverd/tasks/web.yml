@@ -12,3 +12,4 @@
     name: failoverd-follow
     enabled: true
     state: "{{ 'started' if failoverd_start else omit }}"
+  when: not failoverd_missing
