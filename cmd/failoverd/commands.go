@@ -27,6 +27,7 @@ func (c *cli) addCommands(root *cobra.Command) {
 		c.brakeCommand(), c.verifyDataCommand(), c.waitCommand())
 	section("Servers", commandGroup("server", "Add, rebuild and maintain the MySQL servers of a product",
 		c.addServerCommand(), c.rebuildCommand(), c.maintenanceCommand(), c.markDeadCommand(), c.makeCandidateCommand()))
+	section("Restart", c.rollingRestartCommand())
 	section("Backups", commandGroup("backup", "Take, list, verify and restore backups in object stores",
 		append(append([]*cobra.Command{c.backupRunCommand()}, c.snapshotCommands()...), c.restoreCommand(), c.drillCommand())...))
 	section("Watchers", watchers)

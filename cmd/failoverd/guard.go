@@ -13,7 +13,7 @@ import (
 const guardAnswer = 5 * time.Second
 
 func (c *cli) guardCommand() *cobra.Command {
-	dataDir, syncEvery := "", time.Duration(0)
+	dataDir, restartCommand, syncEvery := "", "", time.Duration(0)
 	cmd := &cobra.Command{
 		Use:   "guard",
 		Short: "Run beside MySQL, and kill a hung or replaced master at the watchers' request",
@@ -31,6 +31,9 @@ tells the leader why, and failoverd goes on as without a guard.
 The guard also syncs the server's relay log, beside the commits and not before them. A power
 loss at an acker then takes only the last few milliseconds of what it received.
 
+In "failoverd rolling-restart" it restarts mysqld's systemd service, so that the drop-ins
+run. On a host without systemd give --restart-command.
+
 It needs the same certificate as "failoverd rewind", and the right to kill mysqld.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -47,11 +50,14 @@ It needs the same certificate as "failoverd rewind", and the right to kill mysql
 			if syncEvery > 0 {
 				go relayLog.Run(cmd.Context(), dataDir, logger) // not waited for: a sync may hang with its disk
 			}
+			restarter := &rewind.Restarter{Leader: client, DataDir: dataDir, Command: restartCommand, Logger: logger}
+			go restarter.Run(cmd.Context())
 			rewind.Guard(cmd.Context(), dataDir, relayLog, logger)
 			return nil
 		},
 	}
 	cmd.Flags().StringVar(&dataDir, "datadir", "/var/lib/mysql", "the server's data `directory`")
+	cmd.Flags().StringVar(&restartCommand, "restart-command", "", "the shell `command` that restarts mysqld (default: its systemd service)")
 	cmd.Flags().DurationVar(&syncEvery, "sync-relay-log", 10*time.Millisecond,
 		"the `interval` between syncs of an acker's relay log, 0 for none")
 	return c.remote(cmd)

@@ -324,6 +324,9 @@ func (c *cli) sayProduct(p api.Product, brake api.Brake) {
 	if p.Scheduled != nil {
 		say(c.scheduledText(p.Name, *p.Scheduled))
 	}
+	if p.Rolling != nil {
+		say(rollingText(p.Name, *p.Rolling))
+	}
 	for _, v := range p.Also {
 		say(v.Why)
 	}

@@ -91,6 +91,8 @@ type Product struct {
 	Verification *Comparison `json:"verification,omitempty"`
 	// Scheduled is a switchover that is scheduled for a later time.
 	Scheduled *journal.Scheduled `json:"scheduled,omitempty"`
+	// Rolling is a rolling restart that runs or has stopped.
+	Rolling *Rolling `json:"rollingRestart,omitempty"`
 	// Copies is the state of the backups, nil unless a dump service reports to the leader.
 	Copies *Copies `json:"copies,omitempty"`
 	// Refill is the state of an automatic restore, nil when no server needs one.

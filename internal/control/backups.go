@@ -51,6 +51,8 @@ func instructionsFor(p journal.Product, server topology.Server, ordered uint64) 
 		o.Wait = fmt.Sprintf("plan %d is open: %s", p.Open.Plan.ID, planText(p.Open.Plan))
 	case server.Standing == topology.Quarantined:
 		o.Wait = server.Name + " is quarantined: its data is not the chain's"
+	case p.Rolling != nil && p.Rolling.Out == server.Name:
+		o.Wait = server.Name + " is being restarted"
 	case server.Seat == topology.Master:
 		o.Wait = server.Name + " is the master: snapshots are taken of a replica"
 	}

@@ -75,6 +75,16 @@ func (d *DumpServices) requestSnapshot(product string, now time.Time) uint64 {
 	return s.pendingSnapshot
 }
 
+// taking returns the server of which the product's dump service is taking a snapshot, empty for none.
+func (d *DumpServices) taking(product string, now time.Time) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if s := d.products[product]; s != nil && !s.isDown(now) && s.report.Running != nil {
+		return s.report.Server
+	}
+	return ""
+}
+
 // BackupStatus returns the state of a product's backups, or nil if no dump service has reported.
 func (d *DumpServices) BackupStatus(product string, now time.Time) *api.Copies {
 	d.mu.Lock()

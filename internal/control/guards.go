@@ -49,6 +49,8 @@ type Guards struct {
 
 	mu     sync.Mutex
 	byAddr map[string]*guardState // by the server's address
+	// restarts are the reports of guards that know how to restart mysqld, by the server's address.
+	restarts map[string]restartReport
 }
 
 // guardState is what the leader knows of one guard.
@@ -68,7 +70,9 @@ type killRequest struct {
 	failed                  string
 }
 
-func newGuards(clock Clock) *Guards { return &Guards{clock: clock, byAddr: map[string]*guardState{}} }
+func newGuards(clock Clock) *Guards {
+	return &Guards{clock: clock, byAddr: map[string]*guardState{}, restarts: map[string]restartReport{}}
+}
 
 // Guarded returns the names of the chain's servers whose guards Kill would ask now. The other servers have no reachable guard.
 func (g *Guards) Guarded(chain topology.Chain) []string {

@@ -97,8 +97,9 @@ func (d *DumpServices) restoreOf(product string, now time.Time) (r restoreState,
 // Backups returns what the failover rules need to know of a product's backups: whether a restore is possible, and its progress.
 func (d *DumpServices) Backups(product string, now time.Time) topology.Backups {
 	r, ready := d.restoreOf(product, now)
-	return topology.Backups{Ready: ready, MayHaveOrder: now.Sub(r.requestedAt) < topology.RestoreOrderLasts.Std(),
-		Server: r.progress.Server, UUID: r.progress.UUID, Running: r.progress.Phase != "", Restored: r.progress.Restored}
+	return topology.Backups{Ready: ready, Taking: d.taking(product, now),
+		MayHaveOrder: now.Sub(r.requestedAt) < topology.RestoreOrderLasts.Std(),
+		Server:       r.progress.Server, UUID: r.progress.UUID, Running: r.progress.Phase != "", Restored: r.progress.Restored}
 }
 
 // RestoreStatus describes the progress of an automatic restore, or why there is none. It returns nil if no server needs one.

@@ -60,6 +60,7 @@ func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
 		}
 		p := productOf(live, state.Products[name].Open)
 		p.Scheduled, p.Verification = state.Products[name].Scheduled, comparisonOf(state.Products[name].Verification)
+		p.Rolling = s.unfinishedRolling(state.Products[name], live)
 		if out.Leads { // a watcher that led before has old reports
 			p.Copies = s.DumpServices.BackupStatus(name, now)
 			p.Refill = s.DumpServices.RestoreStatus(live, now)

@@ -41,6 +41,7 @@ type Command struct {
 	News          *News          `json:"news,omitempty"`
 	Moved         *Moved         `json:"moved,omitempty"`
 	Schedule      *Schedule      `json:"schedule,omitempty"`
+	Roll          *Roll          `json:"roll,omitempty"`
 	Found         *Found         `json:"found,omitempty"`
 	Verified      *Verified      `json:"verified,omitempty"`
 }
@@ -188,6 +189,8 @@ func (c Command) About() string {
 		return c.Moved.Product
 	case c.Schedule != nil:
 		return c.Schedule.Product
+	case c.Roll != nil:
+		return c.Roll.Product
 	case c.Found != nil:
 		return c.Found.Product
 	case c.Verified != nil:
@@ -201,7 +204,7 @@ func (c Command) About() string {
 func (c Command) Notes() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.Copies != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
-		c.Found != nil || c.Verified != nil
+		c.Roll != nil || c.Found != nil || c.Verified != nil
 }
 
 // Do is Apply for a decoded command.
@@ -247,6 +250,8 @@ func (s *State) Do(index uint64, c Command) error {
 		return s.moved(index, c)
 	case c.Schedule != nil:
 		return s.schedule(index, c)
+	case c.Roll != nil:
+		return s.roll(index, c)
 	case c.Found != nil:
 		return s.found(index, c)
 	case c.Verified != nil:

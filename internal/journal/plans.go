@@ -35,6 +35,9 @@ func (s *State) accept(c Command) error {
 		(plan.Kind.Promotes() && (plan.After == nil || plan.Commit >= len(plan.Steps))) {
 		return fmt.Errorf("product %s: the %s plan has %d steps and commits at %d", plan.Product, plan.Kind, len(plan.Steps), plan.Commit)
 	}
+	if plan.Rolling != 0 && (p.Rolling == nil || p.Rolling.Version != plan.Rolling) {
+		return fmt.Errorf("product %s: the rolling restart has changed since the plan was made: %w", plan.Product, ErrStale)
+	}
 	if plan.Scheduled {
 		if p.Scheduled == nil {
 			return fmt.Errorf("product %s: no switchover is scheduled any more: %w", plan.Product, ErrStale)
@@ -77,6 +80,7 @@ func (s *State) done(index uint64, c Command) error {
 	p.Open = &open
 	if !d.Note.Failed {
 		p.effect(step, d.Note, c.At)
+		s.rollingStep(index, p, step)
 	}
 	if open.Finished() {
 		end := Entry{Result: ResultDone, Outcome: "done"}
@@ -266,6 +270,7 @@ func (s *State) close(index uint64, p *Product, at time.Time, end Entry) {
 		GaveWay: end.GaveWay, Actor: plan.Actor, Via: plan.Via, Why: plan.Why,
 		Epoch: p.Chain.Epoch, Plan: plan.ID, From: plan.From, To: plan.Target, Seen: plan.Seen, Loss: plan.Loss,
 		Ms: max(0, at.Sub(p.OpenedAt).Milliseconds()), Phases: phases, Hooks: p.Hooks})
+	s.rollingPlanEnded(index, p, at, end)
 	p.Open, p.OpenedAt, p.Hooks = nil, time.Time{}, nil
 }
 

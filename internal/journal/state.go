@@ -47,6 +47,8 @@ type Product struct {
 	Hooks []Hooks `json:"hooks,omitempty"`
 	// Scheduled is the switchover that a person ordered for a later time, nil when there is none.
 	Scheduled *Scheduled `json:"scheduled,omitempty"`
+	// Rolling is the latest rolling restart, nil before the first.
+	Rolling *promote.Rolling `json:"rolling,omitempty"`
 	// Verification is the latest comparison of the data, nil before the first.
 	Verification *Verification `json:"verification,omitempty"`
 }

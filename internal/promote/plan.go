@@ -158,6 +158,8 @@ type Plan struct {
 	Via string `json:"via,omitempty"`
 	// Scheduled says that this is the switchover which the journal kept until its time.
 	Scheduled bool `json:"scheduled,omitempty"`
+	// Rolling is the version of the rolling restart that made the plan, 0 for any other plan.
+	Rolling uint64 `json:"rolling,omitempty"`
 	// From and Target are the old and the new master of a promotion.
 	From   string `json:"from,omitempty"`
 	Target string `json:"target,omitempty"`

@@ -57,6 +57,8 @@ func (p *Assessment) Refill() (Refill, bool) {
 type Backups struct {
 	// Ready says that a dump service reports and has a backup.
 	Ready bool `json:"ready,omitempty"`
+	// Taking is the server of which a snapshot is being taken, empty for none.
+	Taking string `json:"taking,omitempty"`
 	// NoDonorFor is how long this leader has seen no server that could be cloned.
 	NoDonorFor Duration `json:"noDonorFor,omitempty"`
 	// MayHaveOrder says that the service may still act on an order, of this leader or of the one before.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -14,6 +15,8 @@ import (
 type Guards interface {
 	// Guarded names the servers of a chain whose guards can be given an order.
 	Guarded(chain topology.Chain) []string
+	// GuardFaults is Environment's.
+	GuardFaults(chain topology.Chain) promote.GuardFaults
 	// Kill is promote.World's.
 	Kill(ctx context.Context, s topology.Server, why string) error
 }
@@ -29,6 +32,8 @@ type noAgents struct{}
 
 func (noAgents) Guarded(topology.Chain) []string { return nil }
 
+func (noAgents) GuardFaults(topology.Chain) promote.GuardFaults { return nil }
+
 func (noAgents) Kill(context.Context, topology.Server, string) error { return errors.ErrUnsupported }
 
 func (noAgents) Backups(string, time.Time) topology.Backups { return topology.Backups{} }
@@ -37,6 +42,10 @@ func (noAgents) Backups(string, time.Time) topology.Backups { return topology.Ba
 func (w *Watcher) SetAgents(guards Guards, dumps DumpServices) { w.guards, w.dumps = guards, dumps }
 
 func (a *around) Guarded(chain topology.Chain) []string { return a.w.guards.Guarded(chain) }
+
+func (a *around) GuardFaults(chain topology.Chain) promote.GuardFaults {
+	return a.w.guards.GuardFaults(chain)
+}
 
 func (a *around) Backups(product string) topology.Backups { return a.w.dumps.Backups(product, a.Now()) }
 

@@ -52,6 +52,8 @@ func (s *stillLife) Product(string) (journal.Product, bool) {
 
 func (s *stillLife) Guarded(topology.Chain) []string { return s.c.Guarded }
 
+func (s *stillLife) GuardFaults(topology.Chain) promote.GuardFaults { return nil }
+
 func (s *stillLife) Backups(string) topology.Backups { return s.c.Backups }
 
 func (s *stillLife) Watchers() int { return s.c.Watchers }

@@ -30,6 +30,8 @@ type Environment interface {
 	Published(chain topology.Chain) bool
 	// Guarded names the servers whose guards can be given an order.
 	Guarded(chain topology.Chain) []string
+	// GuardFaults says which servers their guards cannot restart.
+	GuardFaults(chain topology.Chain) promote.GuardFaults
 	// Backups is what the product's dump service reported.
 	Backups(product string) topology.Backups
 	// Propose commits a command. Errors: journal.ErrStale when the state changed in the meantime
@@ -77,6 +79,7 @@ type Controller struct {
 	debts     map[string]debt // of ackers that restarted
 	flow      flowControl
 	targetHad topology.GTIDSet // what the target of a failover had executed at failedSince
+	rolling   rollingWait
 }
 
 // guarded is what the tick that is under way judged an open plan with, for Urgent.
@@ -154,6 +157,14 @@ func (m *Controller) Status() Status {
 // Tick looks at the chain once and does what is to be done, through to the end of
 // a plan. It reports whether the next tick should follow at once.
 func (m *Controller) Tick(ctx context.Context) (again bool, err error) {
+	if again, err = m.tend(ctx); again || err != nil { // a failover or a repair always goes first
+		return again, err
+	}
+	return m.roll(ctx)
+}
+
+// tend continues the open plan, or makes the one that the rules ask for.
+func (m *Controller) tend(ctx context.Context) (again bool, err error) {
 	p, ok := m.env.Product(m.product)
 	if !ok {
 		return false, nil

@@ -24,10 +24,11 @@ const (
 	reportFollower = "POST " + wire.Path
 	admitServer    = "POST /v1/products/{product}/servers/{server}/admit"
 	waitGuard      = "POST /v1/guard"
+	reportRestart  = waitGuard + "/restart"
 )
 
 // unloggedRoutes lists the routes that clients call so often that only failed requests are logged.
-var unloggedRoutes = []string{reportBackups, reportRestore, reportFollower, admitServer, waitGuard}
+var unloggedRoutes = []string{reportBackups, reportRestore, reportFollower, admitServer, waitGuard, reportRestart}
 
 // route is one operation of the API: who may call it, which watcher answers, and its handler.
 type route struct {
@@ -58,6 +59,9 @@ func (h *handler) routes() []route {
 		{"GET /v1/products/{product}/doctor", people, here, longTimeout, h.doctor},
 		{"POST /v1/products/{product}/switchover", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Switchover)},
 		{"DELETE /v1/products/{product}/switchover", people, leaderOnly, shortTimeout, h.cancelSwitchover},
+		{"GET /v1/products/{product}/rolling-restart", people, leaderOnly, shortTimeout, h.readRolling},
+		{"POST /v1/products/{product}/rolling-restart", people, leaderOnly, longTimeout, withProductMethod(h.Control.RollingRestart)},
+		{"DELETE /v1/products/{product}/rolling-restart", people, leaderOnly, shortTimeout, h.cancelRolling},
 		{"POST /v1/products/{product}/raise", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Raise)},
 		{"POST /v1/products/{product}/failover", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Failover)},
 		{"POST /v1/products/{product}/maintenance", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Maintenance)},
@@ -76,6 +80,7 @@ func (h *handler) routes() []route {
 		{reportRestore, dumpServices, leaderOnly, shortTimeout, withBody(h.reportRestore)},
 		{"POST /v1/products/{product}/copies/event", drillRunners, leaderOnly, shortTimeout, withAck(h.Control.RecordBackupEvent)},
 		{"POST /v1/rewind", guards, leaderOnly, longTimeout, h.rewind},
+		{reportRestart, guards, leaderOnly, shortTimeout, withClusterMethod(h.Control.ReportRestart)},
 		{waitGuard, guards, leaderOnly, control.GuardPoll + shortTimeout, withClusterMethod(h.Control.PollGuard)},
 		{"GET /v1/brake", people, leaderFirst, shortTimeout, h.readBrake},
 		{"POST /v1/brake", people, leaderOnly, shortTimeout, withBody(h.setBrake)},

@@ -14,6 +14,9 @@ func (w *World) atRest() (bool, string) {
 		return false, fmt.Sprintf("plan %d (%s) is open at step %d of %d: %v", p.Open.Plan.ID, p.Open.Plan.Kind, p.Open.Next,
 			len(p.Open.Steps()), p.Open.Steps())
 	}
+	if r := p.Rolling; r != nil && r.State == promote.RollingRunning {
+		return false, fmt.Sprintf("the rolling restart runs: %+v", r.Servers)
+	}
 	x := w.raft.leader
 	if x == nil || x.controller == nil {
 		return false, "nobody leads"

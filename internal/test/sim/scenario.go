@@ -42,7 +42,7 @@ func (w *World) scenario() *scenario {
 }
 
 func faultNamed(name string) fault {
-	for _, f := range slices.Concat(faults, unmended) {
+	for _, f := range slices.Concat(faults, unmended, chores) {
 		if f.name == name {
 			return f
 		}

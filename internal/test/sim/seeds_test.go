@@ -94,6 +94,7 @@ func (s *Stats) add(o Stats) {
 	s.Waits += o.Waits
 	s.Rewinds += o.Rewinds
 	s.Kills += o.Kills
+	s.Restarts += o.Restarts
 	s.Throttles += o.Throttles
 	s.Relaxed += o.Relaxed
 	s.Restores += o.Restores

@@ -10,6 +10,8 @@ import (
 // server is a fake MySQL server: what failoverd can see and change of one, with
 // the behaviour that was measured on real ones.
 type server struct {
+	restarted bool // by its guard
+
 	w    *World
 	id   int
 	info topology.Server

@@ -17,6 +17,9 @@ var unmended = []fault{
 	{"an empty disk, and no donor", false, noDonor},
 }
 
+// chores are long work of operators. They are played by name, together with a fault.
+var chores = []fault{{"rolling restart", false, rollingRestart}}
+
 // served within these, a chain's writes were away for no longer than they must.
 const (
 	soon   = 20 * time.Second

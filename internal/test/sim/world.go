@@ -106,6 +106,8 @@ type Stats struct {
 	Rewinds int
 	// Kills counts the servers that a guard killed, Restores those that got their data from a backup.
 	Kills, Restores int
+	// Restarts counts the servers that a guard restarted.
+	Restarts int
 	// Throttles counts how often commits began to be delayed, Relaxed how often a drain went without syncs.
 	Throttles, Relaxed int
 	// Waits counts the runs that end waiting for a server.

@@ -1,0 +1,239 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+func (c *cli) rollingRestartCommand() *cobra.Command {
+	var o order
+	var timeout time.Duration
+	var last, cancel, detach bool
+	cmd := &cobra.Command{
+		Use:   "rolling-restart PRODUCT",
+		Short: "Restart every MySQL server in turn, while writes go on",
+		Long: `Restarts the replicas one at a time, does a switchover, and restarts the old master. Each
+server leaves rotation first, and its guard restarts it. The next one follows when it is
+back, has caught up, and the product is protected again.
+
+The command shows the order and asks first; without a terminal it needs --yes. The leading
+watcher does the work, and goes on after Ctrl-C. It stops at the first problem. The same
+command follows one that runs, and resumes one that has stopped.
+
+Exit codes: 0 done, 1 stopped or cancelled, 3 refused, 4 still running.`,
+		Example: `  failoverd rolling-restart shop --dry-run
+  failoverd rolling-restart shop --reason "larger buffer pool"`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: c.products,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx, product := cmd.Context(), args[0]
+			if cmd.Flags().Changed("timeout") && timeout <= 0 {
+				return usagef("--timeout must be above 0")
+			}
+			client, err := c.client()
+			if err != nil {
+				return err
+			}
+			var r api.Rolling
+			switch {
+			case cancel:
+				return c.cancelRolling(ctx, client, product, o.output)
+			case last:
+				if r, err = client.LastRollingRestart(ctx, product); err == nil && o.output == asTable {
+					c.printRolling(product, api.RollingReply{Rolling: r, Joined: true})
+				}
+			default:
+				r, err = c.beginRolling(ctx, client, product, o, api.RollingRequest{Reason: o.reason, Timeout: topology.Duration(timeout)})
+			}
+			switch {
+			case err != nil || o.dryRun:
+				return err
+			case detach && o.output != asTable:
+				return c.encode(o.output, r)
+			case detach:
+				c.printf("\"failoverd rolling-restart %s --last\" follows it\n", product)
+				return nil
+			}
+			return c.followRolling(ctx, client, product, r, o.output)
+		},
+	}
+	f := cmd.Flags()
+	formatFlag(cmd, &o.output)
+	f.StringVar(&o.reason, "reason", "", "why, for the history")
+	f.BoolVar(&o.dryRun, "dry-run", false, "check everything and show the order, change nothing")
+	yesFlag(cmd, &o.yes)
+	f.DurationVar(&timeout, "timeout", 0, "how long a server may take to restart, and again to catch up (default 10m)")
+	f.BoolVar(&detach, "detach", false, "return once it has begun")
+	f.BoolVar(&last, "last", false, "follow or show the latest one, and start nothing")
+	f.BoolVar(&cancel, "cancel", false, "restart no further server")
+	cmd.MarkFlagsMutuallyExclusive("dry-run", "detach", "last", "cancel")
+	return c.remote(cmd)
+}
+
+// beginRolling shows the order, asks, and begins or resumes the rolling restart. One that runs is joined without a question.
+func (c *cli) beginRolling(ctx context.Context, client *api.Client, product string, o order, ask api.RollingRequest) (api.Rolling, error) {
+	ask.DryRun = true
+	dry, err := client.RollingRestart(ctx, product, ask)
+	if err != nil {
+		return api.Rolling{}, err
+	}
+	if o.dryRun && o.output != asTable {
+		return dry.Rolling, c.encode(o.output, dry)
+	}
+	if o.output == asTable || !o.yes {
+		c.beside(o.output).printRolling(product, dry)
+	}
+	if o.dryRun {
+		c.println("dry run: nothing was changed")
+	}
+	if o.dryRun || dry.Joined {
+		return dry.Rolling, nil
+	}
+	if err := c.mayAsk(o.yes, yesOrDryRun); err != nil {
+		return api.Rolling{}, err
+	}
+	if err := c.confirmUnless(ctx, o.yes, "Go ahead?"); err != nil {
+		return api.Rolling{}, err
+	}
+	ask.DryRun, ask.Epoch, ask.Version = false, dry.Epoch, &dry.Version
+	begun, err := client.RollingRestart(ctx, product, ask)
+	return begun.Rolling, err
+}
+
+func (c *cli) printRolling(product string, r api.RollingReply) {
+	switch {
+	case r.Joined:
+		c.say("", fmt.Sprintf("%s: the rolling restart by %s (%s) began at %s and is %s", product, r.Actor, r.Why, at(r.Began), r.State))
+	case r.ID != 0:
+		c.printf("%s: resume the rolling restart that began at %s\n", product, at(r.Began))
+	default:
+		c.printf("%s: rolling restart\n", product)
+	}
+	for i, s := range r.Servers {
+		happened := s.Stage == promote.RestartSeen || s.Stage == promote.RestartDone
+		switch {
+		case happened:
+			c.printf("  %s %s is restarted\n", c.paint(console.Good, "✓"), s.Server)
+		case i == len(r.Servers)-1 && r.Heir != "":
+			c.printf("  - switchover %s → %s\n", s.Server, r.Heir)
+			fallthrough
+		default:
+			c.printf("  - restart %s\n", s.Server)
+		}
+	}
+	for _, note := range r.Notes {
+		c.say("  note: ", note)
+	}
+}
+
+// followRolling says what happens until the rolling restart no longer runs. The error says how it ended.
+func (c *cli) followRolling(ctx context.Context, client *api.Client, product string, r api.Rolling, output format) error {
+	line := c.newProgressLine()
+	defer line.end()
+	for heard := time.Now(); r.State == promote.RollingRunning; {
+		line.show(withoutControls(r.Waiting))
+		retry.Sleep(ctx, 250*time.Millisecond)
+		now, err := client.LastRollingRestart(ctx, product)
+		switch {
+		case err != nil && ctx.Err() == nil && time.Since(heard) < leaderReturns:
+			continue
+		case err != nil:
+			return exitf(exitUnknown, "%s; the rolling restart goes on without this command", explainError(ctx, err).message).
+				withHint("\"failoverd rolling-restart %s --last\" follows it again; --cancel ends it", product)
+		case now.ID != r.ID:
+			return exitf(exitUnknown, "the rolling restart has ended, and %s began another", now.Actor).
+				withHint("see \"failoverd history %s\"", product)
+		}
+		for _, news := range rollingNews(r.Rolling, now.Rolling) {
+			line.end()
+			c.beside(output).println(news)
+		}
+		r, heard = now, time.Now()
+	}
+	line.end()
+	if output != asTable {
+		if err := c.encode(output, r); err != nil {
+			return err
+		}
+	}
+	switch r.State {
+	case promote.RollingStopped:
+		return exitf(exitFailed, "the rolling restart has stopped: %s", withoutControls(r.Problem)).
+			withHint("remove the cause; then \"failoverd rolling-restart %s\" resumes it, and --cancel ends it", product)
+	case promote.RollingCancelled:
+		return exitf(exitFailed, "the rolling restart was cancelled").withHint("see \"failoverd history %s\"", product)
+	}
+	if output == asTable {
+		c.printf("%s: all %d servers are restarted\n", product, len(r.Servers))
+	}
+	return nil
+}
+
+// leaderReturns is how long a rolling restart is followed while no leader answers.
+const leaderReturns = 30 * time.Second
+
+// rollingNews has a line for each thing that has happened between two states of one rolling restart.
+func rollingNews(was, now promote.Rolling) (lines []string) {
+	before := map[string]promote.RestartStage{}
+	for _, s := range was.Servers {
+		before[s.Server] = s.Stage
+	}
+	for _, s := range now.Servers {
+		switch {
+		case s.Stage == before[s.Server]:
+		case s.Stage == promote.RestartConfirmed:
+			lines = append(lines, s.Server+" is restarting")
+		case s.Stage == promote.RestartDone:
+			lines = append(lines, s.Server+" is back in rotation and has caught up")
+		}
+	}
+	if now.Epoch != was.Epoch && now.Heir != "" {
+		lines = append(lines, now.Heir+" is the master")
+	}
+	return lines
+}
+
+func (c *cli) cancelRolling(ctx context.Context, client *api.Client, product string, output format) error {
+	if err := client.CancelRollingRestart(ctx, product); err != nil {
+		return err
+	}
+	r, err := client.LastRollingRestart(ctx, product)
+	if output != asTable {
+		if err != nil {
+			return err
+		}
+		return c.encode(output, r)
+	}
+	c.printf("the rolling restart of %s is cancelled\n", product)
+	if r.Out != "" {
+		c.printf("%s returns to rotation by itself; a restart that has begun is finished first\n", r.Out)
+	}
+	return nil
+}
+
+// rollingText is the line of "failoverd status" about a rolling restart that runs or has stopped.
+func rollingText(product string, r api.Rolling) string {
+	done := 0
+	for _, s := range r.Servers {
+		if s.Stage == promote.RestartDone {
+			done++
+		}
+	}
+	text := fmt.Sprintf("rolling restart by %s (%s), %d of %d servers done", r.Actor, r.Why, done, len(r.Servers))
+	switch {
+	case r.State == promote.RollingStopped:
+		text += fmt.Sprintf(", has stopped: %s; \"failoverd rolling-restart %s\" resumes it, --cancel ends it", r.Problem, product)
+	case r.Waiting != "":
+		text += ": " + r.Waiting
+	}
+	return withoutControls(text)
+}

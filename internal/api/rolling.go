@@ -1,0 +1,79 @@
+package api
+
+import (
+	"context"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// RollingRequest asks to begin a rolling restart, or to resume one that has stopped. It changes nothing about one that runs.
+type RollingRequest struct {
+	Reason string `json:"reason,omitempty"`
+	// Timeout limits each wait. 0 is ten minutes, or what the stopped one had.
+	Timeout topology.Duration `json:"timeout,omitempty"`
+	DryRun  bool              `json:"dryRun,omitempty"`
+	// Version, if given, is that of the dry run's answer. The request is refused as stale if another rolling restart has
+	// come and gone since.
+	Version *uint64 `json:"version,omitempty"`
+	Epoch   uint64  `json:"epoch,omitempty"` // as in SwitchoverRequest
+}
+
+// Rolling is a product's rolling restart and what it waits for.
+type Rolling struct {
+	promote.Rolling
+	// Waiting names the server or the plan that it waits for.
+	Waiting string `json:"waiting,omitempty"`
+}
+
+// RollingReply answers a RollingRequest.
+type RollingReply struct {
+	Rolling
+	// Joined says that it was running already.
+	Joined bool `json:"joined,omitempty"`
+	// Notes are warnings for the person who confirms it.
+	Notes []string `json:"notes,omitempty"`
+}
+
+// RestartReport is what a guard tells the leader every few seconds, in order to get orders to restart mysqld.
+type RestartReport struct {
+	// UUID is the server's.
+	UUID string `json:"uuid"`
+	// Unable says why the guard cannot restart mysqld now, empty when it can.
+	Unable string `json:"unable,omitempty"`
+	// Confirm is an order that the guard is about to carry out.
+	Confirm uint64 `json:"confirm,omitempty"`
+	// Last is the latest order that it carried out, and Failed why that did not succeed.
+	Last   uint64 `json:"last,omitempty"`
+	Failed string `json:"failed,omitempty"`
+}
+
+// RestartOrder answers a RestartReport.
+type RestartOrder struct {
+	// Order identifies the order to restart mysqld, 0 for none. The guard carries it out only when it is Confirmed.
+	Order     uint64 `json:"order,omitempty"`
+	Confirmed bool   `json:"confirmed,omitempty"`
+	Why       string `json:"why,omitempty"`
+	// Soon asks for frequent reports, because a rolling restart runs.
+	Soon bool `json:"soon,omitempty"`
+}
+
+// RollingRestart begins or resumes a rolling restart.
+func (c *Client) RollingRestart(ctx context.Context, product string, ask RollingRequest) (RollingReply, error) {
+	return call[RollingReply](ctx, c, productPath(product, "rolling-restart"), ask, !ask.DryRun)
+}
+
+// LastRollingRestart returns the product's latest rolling restart, finished or not.
+func (c *Client) LastRollingRestart(ctx context.Context, product string) (Rolling, error) {
+	return get[Rolling](ctx, c, productPath(product, "rolling-restart"), nil)
+}
+
+// CancelRollingRestart ends a rolling restart for good. A restart that has begun is finished.
+func (c *Client) CancelRollingRestart(ctx context.Context, product string) error {
+	return c.delete(ctx, productPath(product, "rolling-restart"))
+}
+
+// ReportRestart sends a guard's report, and returns the leader's order.
+func (c *Client) ReportRestart(ctx context.Context, report RestartReport) (RestartOrder, error) {
+	return call[RestartOrder](ctx, c, "/v1/guard/restart", report, false)
+}

@@ -1,0 +1,110 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const (
+	// restartReportLasts is how long a guard's report counts. Guards report every three seconds.
+	restartReportLasts = 8 * time.Second
+	// firstReportTimeout is how long a request waits for guards that have not reported, as to a new leader.
+	firstReportTimeout = 4 * time.Second
+)
+
+// restartReport is a guard's latest word on whether it can restart mysqld.
+type restartReport struct {
+	at     time.Time
+	unable string
+}
+
+// ReportRestart notes a guard's report and answers with the journal's order for its server. It confirms an order only
+// after a fresh probe, and by a commit: a watcher that no longer leads confirms nothing.
+func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.RestartReport) (api.RestartOrder, error) {
+	p, server, err := s.callingServer(by, report.UUID)
+	if err != nil {
+		return api.RestartOrder{}, err
+	}
+	if p == nil {
+		return api.RestartOrder{}, api.Errorf(api.Refused, "no product has a server with the UUID %q", report.UUID)
+	}
+	s.Guards.noteReport(server, truncate(report.Unable))
+	r, product := p.Rolling, p.Chain.Product
+	reply := api.RestartOrder{Soon: r != nil && r.State == promote.RollingRunning}
+	order := r.OrderFor(p.Chain, server.Name)
+	var next *promote.Rolling
+	switch {
+	case order == 0 || report.Last == order && report.Failed == "":
+		return reply, nil
+	case report.Last == order:
+		next = r.At(promote.RestartPending).Stop(fmt.Sprintf("the guard of %s could not restart mysqld: %s", server.Name,
+			truncate(report.Failed)))
+	case report.Confirm != order:
+		reply.Order = order
+		return reply, nil
+	default:
+		live, err := s.watcher.Live(ctx, product, true)
+		if err != nil {
+			return api.RestartOrder{}, InternalError(err)
+		}
+		if next, reply.Why = r.Confirm(live.Case); next == nil {
+			return reply, nil
+		}
+	}
+	switch err := s.commit(ctx, Caller{Actor: "failoverd"}, journal.Command{Roll: &journal.Roll{Product: product, Next: *next}}); {
+	case errors.Is(err, journal.ErrStale): // the guard reports again
+	case err != nil:
+		return api.RestartOrder{}, err
+	case next.State == promote.RollingRunning:
+		reply.Order, reply.Confirmed, reply.Why = order, true, fmt.Sprintf("rolling restart by %s (%s)", r.Actor, r.Why)
+	}
+	return reply, nil
+}
+
+func (g *Guards) noteReport(server topology.Server, unable string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.restarts[server.Addr()] = restartReport{at: g.clock.Now(), unable: unable}
+}
+
+// GuardFaults says for each server of the chain that its guard cannot restart now, why that is so and what helps.
+func (g *Guards) GuardFaults(chain topology.Chain) promote.GuardFaults {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	faults, now := promote.GuardFaults{}, g.clock.Now()
+	for _, s := range chain.Servers {
+		report, polls := g.restarts[s.Addr()], g.byAddr[s.Addr()]
+		switch reports := now.Sub(report.at) < restartReportLasts; {
+		case reports && report.unable == "":
+		case reports:
+			faults[s.Name] = fmt.Sprintf("the guard of %s cannot restart mysqld: %s", s.Name, report.unable)
+		case polls != nil && (polls.polls > 0 || now.Sub(polls.seen) < betweenPolls):
+			faults[s.Name] = fmt.Sprintf("the guard of %s is of a release that cannot restart mysqld: upgrade failoverd there, "+
+				"then run \"systemctl restart failoverd-guard\"", s.Name)
+		default:
+			faults[s.Name] = fmt.Sprintf("no guard of %s reports: run \"systemctl enable --now failoverd-guard\" there", s.Name)
+		}
+	}
+	return faults
+}
+
+// awaitReports waits a moment until the guard of each server of the chain has reported lately.
+func (g *Guards) awaitReports(ctx context.Context, chain topology.Chain) {
+	const every = 100 * time.Millisecond
+	silent := func(s topology.Server) bool {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		return g.clock.Now().Sub(g.restarts[s.Addr()].at) >= restartReportLasts
+	}
+	for waited := time.Duration(0); waited < firstReportTimeout && slices.ContainsFunc(chain.Servers, silent); waited += every {
+		g.clock.Await(ctx, every, func() (bool, <-chan struct{}) { return false, nil })
+	}
+}

@@ -1,0 +1,156 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const (
+	// defaultRollingTimeout lets a large server stop, start and catch up.
+	defaultRollingTimeout = topology.Duration(10 * time.Minute)
+	// minRollingTimeout is more than the waits take when nothing is wrong and the servers are small.
+	minRollingTimeout = topology.Duration(5 * time.Second)
+)
+
+// RollingRestart begins a rolling restart, or resumes one that has stopped. The controller does the rest.
+func (s *Service) RollingRestart(ctx context.Context, by Caller, product string, ask api.RollingRequest) (api.RollingReply, error) {
+	if ask.Timeout != 0 && ask.Timeout < minRollingTimeout {
+		return api.RollingReply{}, api.BadRequestf("timeout is %s: it must be at least %s", ask.Timeout, minRollingTimeout)
+	}
+	p, err := s.Product(product)
+	if err != nil {
+		return api.RollingReply{}, err
+	}
+	if p.Rolling != nil && p.Rolling.State == promote.RollingRunning {
+		running, err := s.LastRollingRestart(ctx, product)
+		return api.RollingReply{Rolling: running, Joined: true}, err
+	}
+	s.Guards.awaitReports(ctx, p.Chain)
+	if p.Open != nil {
+		s.awaitRepair(ctx, product, *p.Open, repairTimeout)
+	}
+	if p, err = s.Product(product); err != nil {
+		return api.RollingReply{}, err
+	}
+	if p.Rolling != nil && p.Rolling.State == promote.RollingRunning { // somebody else was faster
+		return s.RollingRestart(ctx, by, product, ask)
+	}
+	next, notes, err := s.planRolling(ctx, p, ask)
+	if err != nil {
+		return api.RollingReply{}, err
+	}
+	if next.ID == 0 || strings.TrimSpace(ask.Reason) != "" {
+		next.Why = by.reason(ask.Reason)
+	}
+	next.Actor, next.Via, next.Timeout = by.Actor, by.Via, cmp.Or(ask.Timeout, next.Timeout, defaultRollingTimeout)
+	if ask.DryRun {
+		return api.RollingReply{Rolling: api.Rolling{Rolling: next}, Notes: notes}, nil
+	}
+	if err := s.commit(ctx, by, journal.Command{Roll: &journal.Roll{Product: product, Next: next}}); err != nil {
+		return api.RollingReply{}, err
+	}
+	if p, err = s.Product(product); err != nil {
+		return api.RollingReply{}, err
+	}
+	return api.RollingReply{Rolling: api.Rolling{Rolling: *cmp.Or(p.Rolling, &next)}, Notes: notes}, nil
+}
+
+// planRolling probes the servers and returns the order of the restarts, or every reason against them.
+func (s *Service) planRolling(ctx context.Context, p *journal.Product, ask api.RollingRequest) (promote.Rolling, []string, error) {
+	product := p.Chain.Product
+	if ask.Version != nil && p.Rolling != nil && p.Rolling.Version != *ask.Version {
+		return promote.Rolling{}, nil, fmt.Errorf("the rolling restart of %s is %s by now: %w", product, p.Rolling.State, journal.ErrStale)
+	}
+	live, err := s.watcher.Live(ctx, product, true)
+	if err != nil {
+		return promote.Rolling{}, nil, InternalError(err)
+	}
+	if err := checkEpoch(ask.Epoch, live.Case.Chain); err != nil {
+		return promote.Rolling{}, nil, err
+	}
+	next, notes, err := promote.ForRolling(live.Case, s.Guards.GuardFaults(live.Case.Chain), p.Rolling)
+	refusal, _ := errors.AsType[promote.Refusal](err)
+	if open := p.Open; open != nil {
+		refusal.Reasons = append(refusal.Reasons, fmt.Sprintf("plan %d (%s) is open: \"failoverd wait %[1]d\" waits for its end", open.Plan.ID,
+			planText(open.Plan)))
+	}
+	if p.Scheduled != nil {
+		refusal.Reasons = append(refusal.Reasons, fmt.Sprintf("%s has scheduled a switchover: \"failoverd switchover %s --cancel\" cancels it",
+			p.Scheduled.Actor, product))
+	}
+	if len(refusal.Reasons) > 0 {
+		return promote.Rolling{}, nil, refusal
+	}
+	if last := p.Rolling; last != nil && last.State == promote.RollingDone {
+		notes = append(notes, fmt.Sprintf("the rolling restart that began at %s is done: this one restarts every server again",
+			last.Began.UTC().Format(time.RFC3339)))
+	}
+	return next, notes, err
+}
+
+// LastRollingRestart returns the product's latest rolling restart, finished or not.
+func (s *Service) LastRollingRestart(ctx context.Context, product string) (api.Rolling, error) {
+	p, err := s.Product(product)
+	if err != nil {
+		return api.Rolling{}, err
+	}
+	if p.Rolling == nil {
+		return api.Rolling{}, api.Errorf(api.Refused, "%s has had no rolling restart", product).
+			WithHelp("\"failoverd rolling-restart %s --dry-run\" shows what one would do", product)
+	}
+	live, err := s.watcher.Live(ctx, product, false)
+	if err != nil {
+		return api.Rolling{}, InternalError(err)
+	}
+	return s.rollingOf(p, live), nil
+}
+
+// rollingOf adds to a product's rolling restart what it waits for.
+func (s *Service) rollingOf(p *journal.Product, live Live) api.Rolling {
+	r := api.Rolling{Rolling: *p.Rolling}
+	switch {
+	case r.State != promote.RollingRunning && r.Out == "" || live.At.IsZero(): // only the leader hears the guards
+	case p.Open != nil:
+		r.Waiting = fmt.Sprintf("plan %d (%s) is open", p.Open.Plan.ID, planText(p.Open.Plan))
+	default:
+		r.Waiting = r.Move(live.Case.Digest(), s.Guards.GuardFaults(p.Chain), 0).Waits
+	}
+	return r
+}
+
+// unfinishedRolling is the rolling restart for the status, nil unless one runs or has stopped.
+func (s *Service) unfinishedRolling(p *journal.Product, live Live) *api.Rolling {
+	if !p.Rolling.Unfinished() {
+		return nil
+	}
+	return new(s.rollingOf(p, live))
+}
+
+// CancelRollingRestart ends a rolling restart for good. The controller brings the server back that is out of rotation for it.
+func (s *Service) CancelRollingRestart(ctx context.Context, by Caller, product string) error {
+	for try := 1; ; try++ {
+		p, err := s.Product(product)
+		if err != nil {
+			return err
+		}
+		if !p.Rolling.Unfinished() {
+			return api.Errorf(api.Refused, "no rolling restart of %s runs or has stopped", product).
+				WithHelp("\"failoverd history %s\" says what became of it", product)
+		}
+		next := *p.Rolling
+		next.State, next.Problem = promote.RollingCancelled, ""
+		err = s.commit(ctx, by, journal.Command{Roll: &journal.Roll{Product: product, Next: next}})
+		if !errors.Is(err, journal.ErrStale) || try == maxPlanAttempts {
+			return err
+		}
+	}
+}

@@ -1,0 +1,158 @@
+package promote
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// GuardFaults says, by server, why its guard cannot restart it. A server without an entry can be restarted.
+type GuardFaults map[string]string
+
+// ForRolling returns the order of a rolling restart, or a Refusal with every reason against it. When last has stopped,
+// the result resumes it: a server that has restarted since last began is not restarted again. The notes are for the
+// person who confirms it.
+func ForRolling(c topology.Case, guards GuardFaults, last *Rolling) (r Rolling, notes []string, err error) {
+	p, chain := c.Digest(), c.Chain
+	r = Rolling{Began: c.Now.UTC()}
+	if last != nil {
+		r.Version = last.Version
+	}
+	if last.Unfinished() {
+		r = *last
+	}
+	r.State, r.Problem, r.Epoch, r.Servers = RollingRunning, "", chain.Epoch, restartOrder(p, r.Servers)
+	reasons := slices.Concat(hindrances(p, r.Out), unwell(p))
+	if r.Out != "" {
+		reasons = append(reasons, fmt.Sprintf("%s is still out of rotation for its restart: wait for it, see \"failoverd status %s\"",
+			r.Out, chain.Product))
+	}
+	heir := r.Heir
+	r.Heir = ""
+	for _, s := range r.Servers {
+		if s.Stage != RestartPending {
+			continue
+		}
+		if fault := guards[s.Server]; fault != "" {
+			reasons = append(reasons, fault)
+		}
+		if s.Process == "" {
+			reasons = append(reasons, fmt.Sprintf("%s was not examined (%s): see \"failoverd explain %s\"", s.Server, p.Contacts(s.Server),
+				chain.Product))
+		}
+		if s.Server == chain.Master() {
+			r.Heir = heirOf(p, heir)
+			_, err := ForSwitchover(c, "", "", "")
+			reasons = append(reasons, reasonsOf(err)...)
+		} else if chain.IsAcker(s.Server) {
+			change, ok := p.Without(s.Server)
+			if !ok {
+				reasons = append(reasons, fmt.Sprintf("%s acknowledges for %s and no server can take over, so every write would wait for "+
+					"its restart: add a server that may acknowledge, \"failoverd server add %s HOST\"", s.Server, chain.Master(), chain.Product))
+			} else if change.Acks < chain.AcksNeeded() {
+				notes = append(notes, fmt.Sprintf("while %s restarts, commits wait for %d of the %d acknowledgements", s.Server, change.Acks,
+					chain.AcksNeeded()))
+			}
+		}
+	}
+	if len(reasons) > 0 {
+		return Rolling{}, nil, Refusal{reasons}
+	}
+	return r, append(notes, rollingNotes(p, r)...), nil
+}
+
+// restartOrder has the restarts of known that have happened, then the slaves, the dump slaves, the candidate and the master.
+func restartOrder(p *topology.Assessment, known []Restart) []Restart {
+	var happened, pending []Restart
+	for _, s := range known {
+		if _, kept := p.Chain.Server(s.Server); kept && (s.Stage == RestartDone || s.Stage == RestartSeen || s.proved(p)) {
+			if s.Stage != RestartDone {
+				s = s.seen(p)
+			}
+			happened = append(happened, s)
+		}
+	}
+	for _, seat := range []topology.Seat{topology.Slave, topology.Dump, topology.Candidate, topology.Master} {
+		for _, s := range p.Chain.Servers {
+			if s.Seat == seat && !slices.ContainsFunc(happened, func(r Restart) bool { return r.Server == s.Name }) {
+				pending = append(pending, Restart{Server: s.Name, Stage: RestartPending, Process: processOf(p, s.Name)})
+			}
+		}
+	}
+	return append(happened, pending...)
+}
+
+// heirOf is the heir of an earlier request while that can become the candidate, else the candidate.
+func heirOf(p *topology.Assessment, earlier string) string {
+	if _, err := ForRaise(p.Case, earlier, "", ""); err == nil {
+		return earlier
+	}
+	candidate, _ := p.Chain.At(topology.Candidate)
+	return candidate.Name
+}
+
+func rollingNotes(p *topology.Assessment, r Rolling) (notes []string) {
+	if p.Chain.Policy.Durability != topology.SemiSync {
+		notes = append(notes, "durability is async: the product is unprotected, now and during the restarts")
+	}
+	candidate, _ := p.Chain.At(topology.Candidate)
+	for _, s := range r.Servers {
+		switch {
+		case s.Stage != RestartPending:
+		case s.Server == candidate.Name && p.Chain.NextAcker() == "":
+			notes = append(notes, fmt.Sprintf("no slave can take the seat of %s: no failover is possible while the candidate restarts", s.Server))
+		case s.Server == p.Backups.Taking:
+			notes = append(notes, fmt.Sprintf("a backup of %s is running: its restart waits for the end", s.Server))
+		}
+	}
+	return notes
+}
+
+// hindrances are the states that only a person or a rebuild ends. own is the server that the rolling restart holds in maintenance.
+func hindrances(p *topology.Assessment, own string) (reasons []string) {
+	chain := p.Chain
+	if may, why := chain.MayAct(p.Now, topology.Rejoin); !may {
+		reasons = append(reasons, why)
+	}
+	for _, s := range chain.Servers {
+		switch {
+		case s.Standing == topology.Maintenance && s.Name != own:
+			reasons = append(reasons, fmt.Sprintf("%s is in %s: \"failoverd server maintenance %s %s --end\" ends that", s.Name, s.Why,
+				chain.Product, s.Name))
+		case s.Standing == topology.Quarantined:
+			reasons = append(reasons, fmt.Sprintf("%s is quarantined (%s): wait for its rebuild, or run \"failoverd server rebuild %s %s\"",
+				s.Name, s.Why, chain.Product, s.Name))
+		}
+	}
+	return reasons
+}
+
+// unwell says what the chain lacks to be healthy, and as protected as its policy asks.
+func unwell(p *topology.Assessment) (reasons []string) {
+	explain := fmt.Sprintf("see \"failoverd explain %s\"", p.Chain.Product)
+	v := p.Judge()
+	if v.Action != topology.None {
+		reasons = append(reasons, fmt.Sprintf("the chain is not healthy (%s: %s): %s", v.Rule, v.Why, explain))
+	}
+	if protected, why := p.Protection(); !protected && p.Chain.Policy.Durability == topology.SemiSync && why != v.Why {
+		reasons = append(reasons, fmt.Sprintf("the product is not protected (%s): %s", why, explain))
+	}
+	for _, s := range p.Chain.Servers {
+		if s.Standing == topology.Out && s.Name != v.Server {
+			reasons = append(reasons, fmt.Sprintf("%s is out of rotation (%s): %s", s.Name, s.Why, explain))
+		}
+	}
+	return reasons
+}
+
+// reasonsOf returns the reasons of a planner's error, none for nil.
+func reasonsOf(err error) []string {
+	if refusal, ok := errors.AsType[Refusal](err); ok {
+		return refusal.Reasons
+	} else if err != nil {
+		return []string{err.Error()}
+	}
+	return nil
+}

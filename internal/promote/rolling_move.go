@@ -1,0 +1,218 @@
+package promote
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Move is what a rolling restart does next. At most one of Next, Plan and Waits is set.
+type Move struct {
+	// Next replaces it in the journal.
+	Next *Rolling
+	Plan *Plan
+	// Waits names the server that it waits for. Unlimited says that this wait does not count towards the timeout.
+	Waits     string
+	Unlimited bool
+}
+
+const (
+	// readersLeave is how long a server is out of rotation before it is restarted, so that web servers have moved their readers.
+	readersLeave = time.Second
+	// caughtUpWithin is the lag below which a restarted server has caught up.
+	caughtUpWithin = topology.Duration(5 * time.Second)
+)
+
+// Move decides what the rolling restart does next, while no plan is open and no repair can be made. waited is the time
+// since its last change.
+func (r Rolling) Move(p *topology.Assessment, guards GuardFaults, waited time.Duration) Move {
+	s, left := r.Current()
+	overdue := waited >= r.Timeout.Std()
+	out, _ := p.Chain.Server(r.Out)
+	switch {
+	case p.Judge().Rule == topology.RuleMasterSuspect && !overdue: // a failover may be due in a moment
+		return Move{Waits: "master " + p.Chain.Master() + " does not answer every watcher"}
+	case s.proved(p) && (s.Stage == RestartConfirmed || r.State == RollingRunning):
+		return Move{Next: r.with(s.seen(p))}
+	case r.Out != "" && out.Standing != topology.Maintenance: // it was removed from the inventory
+		r.Out = ""
+		return Move{Next: &r}
+	case r.Out != "" && (r.State != RollingRunning || s.Stage == RestartSeen):
+		if s.Stage == RestartConfirmed && p.Up(r.Out) && !overdue { // it must not acknowledge again just before it stops
+			return Move{Waits: r.Out + " is being restarted by its guard"}
+		}
+		return r.planned(ForReturn(p.Case, r.Out, r.Actor, r.reason()))
+	case r.State != RollingRunning:
+		return Move{}
+	case !left:
+		r.State = RollingDone
+		return Move{Next: &r}
+	}
+	if problems := r.problems(p, s); len(problems) > 0 {
+		return Move{Next: r.Stop(strings.Join(problems, "; "))}
+	}
+	move := r.advance(p, s, guards, waited)
+	raises := move.Plan != nil && move.Plan.Kind == Raise // a rule may undo that again and again
+	switch {
+	case overdue && raises:
+		return Move{Next: r.Stop(fmt.Sprintf("%s did not become the candidate within %s", r.Heir, r.Timeout))}
+	case overdue && move.Waits != "" && !move.Unlimited:
+		if s.Stage == RestartConfirmed && p.Up(s.Server) {
+			r = *r.At(RestartPending)
+		}
+		return Move{Next: r.Stop(fmt.Sprintf("after %s: %s", r.Timeout, move.Waits))}
+	}
+	return move
+}
+
+// lagging are the alerts that a server causes while it catches up, also at the servers behind it.
+var lagging = []topology.RuleName{topology.RuleReplicaBehind, topology.RuleFailoverSlow}
+
+// problems are the reasons to stop at once. An alert about the server that restarts is given the timeout to pass.
+func (r Rolling) problems(p *topology.Assessment, s Restart) []string {
+	problems := hindrances(p, r.Out)
+	if p.Chain.Epoch != r.Epoch {
+		problems = append(problems, fmt.Sprintf("%s became the master meanwhile: see \"failoverd history %s\"", p.Chain.Master(),
+			p.Chain.Product))
+	}
+	if _, known := p.Chain.Server(s.Server); !known {
+		problems = append(problems, s.Server+" was removed from the inventory")
+	}
+	if (s.Stage == RestartOrdered || s.Stage == RestartConfirmed) && r.Out != s.Server {
+		problems = append(problems, "somebody else changed the maintenance of "+s.Server)
+	}
+	v := p.Judge()
+	passes := v.Server == s.Server && (s.Stage == RestartConfirmed || s.Stage == RestartSeen) || slices.Contains(lagging, v.Rule)
+	if v.Action == topology.Alert && !passes || v.Row().BlocksFailover != "" {
+		problems = append(problems, fmt.Sprintf("%s: %s", v.Rule, v.Why))
+	}
+	return problems
+}
+
+// advance takes the current restart one stage further, or says what that waits for.
+func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, waited time.Duration) Move {
+	switch {
+	case s.Stage == RestartConfirmed && p.Up(s.Server):
+		return Move{Waits: s.Server + " is being restarted by its guard, and has not stopped yet"}
+	case s.Stage == RestartConfirmed:
+		return Move{Waits: fmt.Sprintf("%s was stopped and is not back (%s)", s.Server, p.Contacts(s.Server))}
+	case s.Stage == RestartSeen:
+		if why := s.notBack(p); why != "" {
+			return Move{Waits: why}
+		}
+		return Move{Next: r.At(RestartDone)}
+	}
+	if why := s.against(p); why != "" {
+		return Move{Waits: why, Unlimited: p.Backups.Taking == s.Server}
+	}
+	switch heir, _ := p.Chain.Server(r.Heir); {
+	case guards[s.Server] != "":
+		return Move{Waits: guards[s.Server]}
+	case s.Stage == RestartOrdered:
+		return Move{Waits: "the guard of " + s.Server + " has not taken the order yet"}
+	case s.Server == p.Chain.Master() && heir.Seat == topology.Slave: // it lost its seat during its own restart
+		return r.planned(ForRaise(p.Case, r.Heir, r.Actor, r.reason()))
+	case s.Server == p.Chain.Master():
+		return r.planned(ForSwitchover(p.Case, r.Heir, r.Actor, r.reason()))
+	case r.Out == "" || p.Chain.IsAcker(s.Server):
+		return r.planned(ForMaintenance(p.Case, s.Server, r.Actor, r.reason(), time.Time{}))
+	case waited < readersLeave:
+		return Move{Waits: "readers are leaving " + s.Server}
+	}
+	s.Stage, s.Order, s.Ordered = RestartOrdered, r.Version, p.Now.UTC()
+	return Move{Next: r.with(s)}
+}
+
+// Confirm returns the rolling restart with the current order confirmed, or the reason why the guard may not carry it out
+// now. The case has to be fresh.
+func (r Rolling) Confirm(c topology.Case) (confirmed *Rolling, against string) {
+	p := c.Digest()
+	s, _ := r.Current()
+	if problems := r.problems(p, s); len(problems) > 0 {
+		return nil, problems[0]
+	}
+	if why := s.against(p); why != "" {
+		return nil, why
+	}
+	if _, age := p.Facts(s.Server); age > topology.ViewTooOld {
+		return nil, s.Server + " was not examined just now"
+	}
+	return r.At(RestartConfirmed), ""
+}
+
+// against says why the server may not leave rotation, or be restarted, now. It is empty when it may.
+func (s Restart) against(p *topology.Assessment) string {
+	switch reasons := unwell(p); {
+	case p.Backups.Taking == s.Server:
+		return "a backup of " + s.Server + " is running"
+	case len(reasons) > 0:
+		return s.Server + " is next, but " + reasons[0]
+	case !p.Up(s.Server):
+		return fmt.Sprintf("%s does not answer (%s)", s.Server, p.Contacts(s.Server))
+	case processOf(p, s.Server) != s.Process:
+		return s.Server + " may have restarted already"
+	}
+	return ""
+}
+
+// notBack says what a restarted server still lacks, empty when the next one may follow.
+func (s Restart) notBack(p *topology.Assessment) string {
+	if reasons := unwell(p); len(reasons) > 0 {
+		return s.Server + " has restarted, but " + reasons[0]
+	}
+	facts, _ := p.Facts(s.Server)
+	switch {
+	case s.Server == p.Chain.Master():
+		return ""
+	case facts == nil || facts.Link == nil || facts.Link.IO != topology.On:
+		return s.Server + " has restarted, and does not receive yet"
+	}
+	has := facts.Executed
+	if facts.Link.Delay > 0 {
+		has = facts.Held()
+	}
+	if missing := s.Owes.Minus(has).Count(); missing > 0 {
+		return fmt.Sprintf("%s has restarted, and has %d transactions to catch up", s.Server, missing)
+	}
+	if age, known := p.DataAge(s.Server); !known || age > facts.Link.Delay+caughtUpWithin || p.Lags(s.Server, p.Chain.Master()) {
+		return s.Server + " has restarted, and is still behind"
+	}
+	return ""
+}
+
+// proved says that the restart is not noted yet, and that another run of mysqld answers.
+func (s Restart) proved(p *topology.Assessment) bool {
+	now := processOf(p, s.Server)
+	return s.Stage != RestartSeen && s.Stage != RestartDone && now != "" && now != s.Process
+}
+
+// seen returns the restart as it is noted once it is proved.
+func (s Restart) seen(p *topology.Assessment) Restart {
+	s.Stage, s.Owes = RestartSeen, p.Chain.HighWater
+	if master, _ := p.Facts(p.Chain.Master()); master != nil {
+		s.Owes = master.Executed
+	}
+	return s
+}
+
+// processOf is the run of mysqld that answers, empty when that is not known.
+func processOf(p *topology.Assessment, name string) string {
+	if facts, _ := p.Facts(name); facts != nil && p.Up(name) {
+		return facts.Process
+	}
+	return ""
+}
+
+// planned makes a planner's result a move. A refusal is waited out.
+func (r Rolling) planned(plan *Plan, err error) Move {
+	if err != nil {
+		return Move{Waits: err.Error()}
+	}
+	plan.Via, plan.Rolling = r.Via, r.Version
+	return Move{Plan: plan}
+}
+
+func (r Rolling) reason() string { return "rolling restart (" + r.Why + ")" }

@@ -1,0 +1,199 @@
+package rewind
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/retry"
+)
+
+// RestartLeader gives guards the orders of a rolling restart.
+type RestartLeader interface {
+	ReportRestart(ctx context.Context, report api.RestartReport) (api.RestartOrder, error)
+}
+
+const (
+	// reportEvery is the time between two reports, reportSoon that during a rolling restart.
+	reportEvery = 3 * time.Second
+	reportSoon  = 250 * time.Millisecond
+	// confirmationLasts is how long after asking for it a confirmation may be acted on.
+	confirmationLasts = 3 * time.Second
+	// stopTimeout is how long mysqld may still take connections after the restart command has succeeded.
+	stopTimeout = 30 * time.Second
+	// showTimeout limits a question to systemd.
+	showTimeout = 3 * time.Second
+	// outputKept is how much of a failed command's output the leader is told, in bytes from its end.
+	outputKept = 250
+)
+
+// Restarter is the part of a guard that restarts the mysqld of a data directory at the leader's order.
+type Restarter struct {
+	Leader  RestartLeader
+	DataDir string
+	// Command is a shell command that restarts mysqld. When it is empty, mysqld's systemd unit is restarted.
+	Command string
+	Logger  hclog.Logger
+
+	// pid is the mysqld that was found last, argv the command that restarts it.
+	pid  int
+	argv []string
+}
+
+// Run reports to the leader and carries out its orders, each at most once, until ctx ends. A restart that has begun goes on.
+func (r *Restarter) Run(ctx context.Context) {
+	var report api.RestartReport
+	var running chan error // nil unless a restart is under way
+	for silent := ""; ctx.Err() == nil; {
+		select {
+		case err := <-running:
+			if running = nil; err != nil {
+				r.Logger.Error("mysqld was not restarted", "error", err)
+				report.Failed = err.Error()
+			}
+		default:
+		}
+		report.Unable = ""
+		if running != nil {
+			report.Unable = "its last restart command has not ended yet"
+		} else if err := r.find(ctx); err != nil {
+			report.Unable = err.Error()
+		}
+		order, err := r.ask(ctx, report)
+		if err != nil && silent != err.Error() && ctx.Err() == nil {
+			r.Logger.Warn("no orders to restart can be had", "error", err)
+		}
+		if silent = ""; err != nil {
+			silent = err.Error()
+		}
+		if order.Confirmed {
+			r.Logger.Warn("restarting mysqld", "why", order.Why)
+			report.Last, report.Failed, running = order.Order, "", make(chan error, 1)
+			go func(done chan<- error, pid int, argv []string) { done <- restart(ctx, pid, argv) }(running, r.pid, r.argv)
+		}
+		if order.Soon {
+			retry.Sleep(ctx, reportSoon)
+		} else {
+			retry.Sleep(ctx, reportEvery)
+		}
+	}
+}
+
+// ask sends the report, and has a new order confirmed. The result is Confirmed only when the order may be carried out at once.
+func (r *Restarter) ask(ctx context.Context, report api.RestartReport) (order api.RestartOrder, err error) {
+	if report.UUID, err = serverUUID(r.DataDir); err != nil {
+		return order, err
+	}
+	order, err = r.Leader.ReportRestart(ctx, report)
+	if order.Confirmed = false; err != nil || order.Order == 0 || order.Order == report.Last || report.Unable != "" {
+		return order, err
+	}
+	report.Confirm = order.Order
+	asked := time.Now()
+	order, err = r.Leader.ReportRestart(ctx, report)
+	order.Confirmed = order.Confirmed && err == nil && order.Order == report.Confirm && r.serves() && time.Since(asked) < confirmationLasts
+	return order, err
+}
+
+// serves says that the mysqld which was found last still runs in the data directory.
+func (r *Restarter) serves() bool {
+	dir, err := os.Stat(r.DataDir)
+	if err != nil || r.pid == 0 {
+		return false
+	}
+	serves, _ := proc.serves(r.pid, dir)
+	return serves
+}
+
+// find notes the mysqld and the command that restarts it, or says why it cannot be restarted.
+func (r *Restarter) find(ctx context.Context) error {
+	if r.serves() {
+		return nil
+	}
+	r.pid = 0
+	pid, err := proc.serverIn(r.DataDir)
+	switch {
+	case err != nil:
+		return err
+	case pid == 0:
+		return fmt.Errorf("no mysqld runs in %s. If the server is up, correct the guard's --datadir", r.DataDir)
+	case r.Command != "":
+		r.pid, r.argv = pid, []string{"/bin/sh", "-c", r.Command}
+		return nil
+	}
+	unit, err := proc.unitOf(ctx, pid)
+	if err != nil {
+		return fmt.Errorf("%w: start the guard with --restart-command COMMAND", err)
+	}
+	// This starts no server that somebody has stopped, and overrides no stop that has begun.
+	r.pid, r.argv = pid, []string{"systemctl", "try-restart", "--job-mode=fail", "--no-ask-password", "--", unit}
+	return nil
+}
+
+// unitOf returns the systemd service whose main process this is. A mysqld that was started from a shell or by cron is in
+// the control group of another service, which must not be restarted.
+func (p processes) unitOf(ctx context.Context, pid int) (string, error) {
+	groups, err := os.ReadFile(p.path(pid, "cgroup"))
+	if err != nil {
+		return "", err
+	}
+	unit := ""
+	for line := range strings.Lines(string(groups)) {
+		line = strings.TrimSpace(line)
+		if (strings.HasPrefix(line, "0::") || strings.Contains(line, ":name=systemd:")) && strings.HasSuffix(line, ".service") {
+			unit = path.Base(line)
+		}
+	}
+	if unit == "" {
+		return "", fmt.Errorf("mysqld (process %d) does not run as a systemd service", pid)
+	}
+	ctx, cancel := context.WithTimeout(ctx, showTimeout)
+	defer cancel()
+	main, err := exec.CommandContext(ctx, "systemctl", "show", "--property=MainPID", "--value", "--", unit).Output()
+	if err != nil {
+		return "", fmt.Errorf("systemctl show %s: %w", unit, err)
+	}
+	if strings.TrimSpace(string(main)) != strconv.Itoa(pid) {
+		return "", fmt.Errorf("mysqld (process %d) is not the main process of %s", pid, unit)
+	}
+	return unit, nil
+}
+
+// restart runs the command, and returns nil once the process has ended or is shutting down. The end of ctx does not
+// interrupt the command, which would leave the server stopped.
+func restart(ctx context.Context, pid int, argv []string) error {
+	output, err := os.CreateTemp("", "failoverd-restart-") // not a pipe: a mysqld that the command starts may inherit it
+	if err != nil {
+		return err
+	}
+	defer output.Close()
+	_ = os.Remove(output.Name())
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Stdout, cmd.Stderr = output, output
+	if err := cmd.Run(); err != nil {
+		size, _ := output.Seek(0, io.SeekEnd)
+		said, _ := io.ReadAll(io.NewSectionReader(output, max(0, size-outputKept), outputKept))
+		return fmt.Errorf("%w: %s", err, strings.Join(strings.Fields(string(said)), " "))
+	}
+	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
+	defer cancel()
+	for !proc.ended(pid) {
+		if listens, err := proc.listens(pid); err == nil && !listens {
+			return nil
+		}
+		if !retry.Sleep(ctx, reportSoon) {
+			return errors.New("the restart command succeeded, but the same mysqld still runs: check --restart-command")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,105 @@
+package upgrade
+
+import (
+	"encoding/json"
+	"flag"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+var rolling = flag.Bool("rolling", false, "run the rolling restart of real servers")
+
+func TestARollingRestartStopsAtAProblemAndIsResumed(t *testing.T) {
+	if !*rolling {
+		t.Skip("takes a minute: make test-rolling")
+	}
+	s, ctx := e2e.NewStage(t, stage.Options{Rewind: true, Rate: 50}), t.Context()
+	e2e.AwaitHealthy(t, s)
+	e2e.AwaitWrites(t, s, 1)
+	began := time.Now()
+	pids := map[string]int{}
+	for _, server := range s.Chain.Servers {
+		pids[server.Name] = server.PID()
+	}
+	master, candidate, slave, dump := s.Chain.Servers[0], s.Chain.Servers[1], s.Chain.Servers[2], s.Chain.Servers[3]
+
+	code, out, errs := e2e.Command(t, s, "rolling-restart", s.Product, "--dry-run")
+	require.Equal(t, e2e.ExitDone, code, errs)
+	assert.Regexp(t, "(?s)restart db3.*restart db4.*restart db2.*switchover db1 → db2.*restart db1", out)
+
+	require.NoError(t, stage.KeepDown(dump, "unknown variable in my.cnf"))
+	code, out, errs = e2e.Command(t, s, "rolling-restart", s.Product, "--yes", "--reason", "new setting")
+	t.Log(out, errs)
+	require.Equal(t, e2e.ExitFailed, code)
+	assert.Regexp(t, `(?s)guard of db4.*unknown\s+variable`, errs)
+	assert.Equal(t, pids[candidate.Name], candidate.PID(), "nothing is restarted after the problem")
+	_, out, _ = e2e.Command(t, s, "status", s.Product)
+	assert.Regexp(t, `has\s+stopped`, out)
+	code, _, errs = e2e.Command(t, s, "rolling-restart", s.Product, "--yes")
+	assert.Equal(t, e2e.ExitRefused, code, errs)
+
+	require.NoError(t, dump.Start(ctx))
+	e2e.AwaitHealthy(t, s)
+	slavePID, dumpPID := slave.PID(), dump.PID()
+	code, out, errs = e2e.Command(t, s, "rolling-restart", s.Product, "--yes", "--detach")
+	t.Log(out)
+	require.Equal(t, e2e.ExitDone, code, errs)
+	require.NoError(t, s.Await(ctx, "the restart of the candidate", func(p api.Product) bool {
+		now, _ := p.Rolling.Current()
+		return now.Server == candidate.Name && now.Stage == promote.RestartConfirmed
+	}))
+	s.Leader(ctx).Kill()
+	code, out, errs = e2e.Command(t, s, "rolling-restart", s.Product, "--last", "-o", "json")
+	require.Equal(t, e2e.ExitDone, code, errs)
+	var result api.Rolling
+	require.NoError(t, json.Unmarshal([]byte(out), &result))
+	assert.Equal(t, promote.RollingDone, result.State)
+
+	e2e.AwaitWrites(t, s, 2)
+	assert.Equal(t, candidate, s.Master(ctx))
+	assert.Equal(t, []int{slavePID, dumpPID}, []int{slave.PID(), dump.PID()}, "no server is restarted twice")
+	for _, server := range s.Chain.Servers {
+		assert.NotEqual(t, pids[server.Name], server.PID(), server.Name)
+	}
+	var restarts []string
+	for _, e := range e2e.Must(s.Client.History(ctx, s.Product, 200)) {
+		if e.What == "restart begun" {
+			restarts = append(restarts, e.To)
+		}
+	}
+	assert.Equal(t, []string{slave.Name, dump.Name, candidate.Name, master.Name}, restarts)
+	_, out, _ = e2e.Command(t, s, "history", s.Product)
+	t.Log(out)
+
+	ledgers := e2e.Ledgers(t, s)
+	judged := e2e.Must(stage.Judge(ctx, candidate, ledgers...))
+	assert.Empty(t, judged.Lost)
+	assert.Empty(t, judged.Phantom)
+	for _, ledger := range ledgers {
+		t.Logf("%d writes acknowledged, the longest gap is %s", ledger.Acked(), ledger.Outage(began))
+		assert.Less(t, stopped(t, ledger, began), time.Second)
+	}
+}
+
+// stopped adds up the gaps between acknowledged writes that are much longer than the pause between two writes.
+func stopped(t *testing.T, ledger stage.Ledger, since time.Time) (sum time.Duration) {
+	last := since
+	for _, w := range ledger {
+		if at := time.UnixMicro(w.Micros); w.Outcome == stage.Acked && at.After(last) {
+			if gap := at.Sub(last); gap > 200*time.Millisecond {
+				t.Logf("no write for %s until %s", gap, at.UTC().Format("15:04:05.000"))
+				sum += gap
+			}
+			last = at
+		}
+	}
+	return sum
+}
