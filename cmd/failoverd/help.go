@@ -57,7 +57,7 @@ func printOverview(out io.Writer, root *cobra.Command) {
 			}
 		}
 		line := strings.Join(names, ", ")
-		if len(commands) == 1 { // a group that has a heading to itself has room for its subcommands
+		if len(commands) == 1 && commands[0].HasSubCommands() { // a group that has a heading to itself has room for its subcommands
 			line += " [" + strings.Join(subcommandNames(commands[0]), "|") + "]"
 		}
 		fmt.Fprintf(out, "  %-10s%s\n", section.Title, line)
