@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 )
@@ -168,9 +171,19 @@ func lag(ctx context.Context, s *Scene) error {
 func killBoth(returning topology.Seat) func(context.Context, *Scene) error {
 	return func(ctx context.Context, s *Scene) error {
 		s.kill(s.master(), s.candidate())
-		if err := s.forbid(ctx, 10*time.Second, "master and candidate are dead"); err != nil {
+		if err := testenv.Pause(ctx, 10*time.Second); err != nil {
 			return err
 		}
+		history, err := s.history(ctx)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(history, func(e journal.Entry) bool { return e.What == string(promote.Switchover) && opening(e) >= 0 }) {
+			s.notef("a switchover came first: the new master's acker is alive, and may be promoted")
+			s.killing.Wait()
+			return s.Server(returning).Start(ctx)
+		}
+		s.forbid(ctx, "master and candidate are dead")
 		p, err := s.Status(ctx)
 		if err != nil {
 			return err

@@ -46,9 +46,10 @@ func killMajority(ctx context.Context, s *Scene) error {
 		return err
 	}
 	s.kill(s.master())
-	if err := s.forbid(ctx, 12*time.Second, "two of three watchers are down"); err != nil {
+	if err := testenv.Pause(ctx, 12*time.Second); err != nil {
 		return err
 	}
+	s.forbid(ctx, "two of three watchers are down")
 	s.killing.Wait()
 	for _, w := range down {
 		if err := w.Start(); err != nil {

@@ -173,11 +173,8 @@ func (s *Scene) awaitPromotion(ctx context.Context, timeout time.Duration) error
 	})
 }
 
-// forbid waits and notes as broken when there was a promotion meanwhile. The watchers may be unable to say so.
-func (s *Scene) forbid(ctx context.Context, d time.Duration, during string) error {
-	if err := testenv.Pause(ctx, d); err != nil {
-		return err
-	}
+// forbid notes as broken when another server than the master is writable. The watchers may be unable to say so.
+func (s *Scene) forbid(ctx context.Context, during string) {
 	for _, server := range s.Chain.Servers {
 		if server.Name == s.seats[topology.Master] || !server.Running() {
 			continue
@@ -189,7 +186,6 @@ func (s *Scene) forbid(ctx context.Context, d time.Duration, during string) erro
 		}
 		cancel()
 	}
-	return nil
 }
 
 // mend repairs everything that is broken, for whatever reason: all processes run, and nothing is frozen, cut, full or
