@@ -127,7 +127,8 @@ func TestANewServerGetsItsAccountsOnce(t *testing.T) {
 
 // TestTheRoleHasTheFilesThatItCopies: Ansible's own syntax check does not look for them.
 func TestTheRoleHasTheFilesThatItCopies(t *testing.T) {
-	copied := regexp.MustCompile(`(?:file|src): ([a-z-]+\.conf)`).FindAllStringSubmatch(read(t, "ansible/roles/failoverd/tasks/database.yml"), -1)
+	tasks := read(t, "ansible/roles/failoverd/tasks/database.yml")
+	copied := regexp.MustCompile(`(?:file|src): ([a-z-]+\.conf)`).FindAllStringSubmatch(tasks, -1)
 	require.Len(t, copied, 3)
 	for _, m := range copied {
 		assert.FileExists(t, "ansible/roles/failoverd/files/"+m[1])

@@ -38,7 +38,7 @@ class failoverd::mysql (
     $login = 'HOME=~root timeout 30 mysql --connect-timeout=10 --execute="SELECT 1"'
     $advice = @(END/L)
       root cannot log in to MySQL. Without that login every stop of MySQL is a kill. Write user and password into the section \
-      [client] of /root/.my.cnf (mode 0600), and run this again. The RPMs of Oracle write a temporary password to \
+      [client] of ~root/.my.cnf (mode 0600), and run this again. The RPMs of Oracle write a temporary password to \
       /var/log/mysqld.log: change it first, with ALTER USER.
       |- END
 

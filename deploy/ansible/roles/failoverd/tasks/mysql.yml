@@ -42,7 +42,7 @@
       ansible.builtin.fail:
         msg: >-
           root cannot log in to MySQL on {{ inventory_hostname }}: {{ failoverd_login.stderr }}.
-          Without that login every stop of MySQL is a kill. Write user and password into the section [client] of /root/.my.cnf
+          Without that login every stop of MySQL is a kill. Write user and password into the section [client] of ~root/.my.cnf
           (mode 0600), and run this again. Oracle's RPMs write a temporary password to /var/log/mysqld.log: change it first, with
           ALTER USER.
       when: failoverd_login.rc | default(0) != 0
