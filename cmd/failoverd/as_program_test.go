@@ -13,5 +13,6 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
 		main()
 	}
+	_ = os.Setenv("FAILOVERD_CLIENT", os.DevNull) // the program that a test starts does not read the developer's client file
 	os.Exit(m.Run())
 }

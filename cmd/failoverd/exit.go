@@ -80,7 +80,7 @@ func explainError(ctx context.Context, err error) *exitError {
 		return exitf(exitFailed, "interrupted")
 	case errors.Is(err, api.ErrUnreachable):
 		return &exitError{code: exitFailed, message: err.Error(),
-			hint: "the watchers' addresses come from --endpoints or FAILOVERD_ENDPOINTS, and are " + api.DefaultListen + " otherwise"}
+			hint: "the watchers' addresses come from --endpoints, FAILOVERD_ENDPOINTS or client.yaml, and are " + api.DefaultListen + " otherwise"}
 	case isCobraUsage(err):
 		return &exitError{code: exitUsage, message: err.Error(),
 			hint: "\"failoverd help\" lists the commands, \"failoverd COMMAND --help\" the flags"}

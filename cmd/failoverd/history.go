@@ -75,6 +75,9 @@ func (c *cli) printEntry(e journal.Entry) {
 		line += "  until " + at(e.Until)
 	}
 	line += "  by " + e.Actor
+	if e.IssuedBy != "" {
+		line += " (session issued by " + e.IssuedBy + ")"
+	}
 	c.println(line)
 	if e.Why != "" {
 		c.say("    why: ", e.Why)

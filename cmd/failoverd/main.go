@@ -12,12 +12,14 @@ import (
 	"time"
 
 	"golang.org/x/term"
+
+	"github.com/failoverd/failoverd/internal/host/config"
 )
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	code := run(ctx, streams{
-		in: os.Stdin, out: os.Stdout, err: os.Stderr, env: os.Getenv, now: time.Now,
+		in: os.Stdin, out: os.Stdout, err: os.Stderr, env: os.Getenv, now: time.Now, systemClient: config.SystemClient,
 		inTerminal:  term.IsTerminal(int(os.Stdin.Fd())),
 		outTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 	}, os.Args[1:])
@@ -33,6 +35,7 @@ type streams struct {
 	now                     func() time.Time
 	inTerminal, outTerminal bool
 	retryFor                time.Duration // with watchers that are away; 0 is the client's own
+	systemClient            string        // the machine's client file
 }
 
 // run executes one command line and returns its exit code.

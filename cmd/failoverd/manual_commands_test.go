@@ -129,7 +129,7 @@ func TestCommandsInTheManualRun(t *testing.T) {
 	}
 	ran := map[string]bool{}
 	for _, line := range linesOfTheManual(t) {
-		if line.block && runsAlone.MatchString(line.text) && !ran[line.text] {
+		if line.block && runsAlone.MatchString(line.text) && !strings.HasPrefix(line.text, "failoverd tls revoke") && !ran[line.text] {
 			ran[line.text] = true
 			sh(line.text)
 		}

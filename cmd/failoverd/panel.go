@@ -11,9 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel"
 	"github.com/failoverd/failoverd/internal/panel/login"
+	"github.com/failoverd/failoverd/internal/pki"
 )
 
 func (c *cli) panelCommand() *cobra.Command {
@@ -21,7 +23,9 @@ func (c *cli) panelCommand() *cobra.Command {
 	var role, listen, end string
 	var sessions bool
 	var lasts time.Duration
-	cmd := c.remote(&cobra.Command{
+	var output format
+	var cmd *cobra.Command
+	cmd = c.remote(&cobra.Command{
 		Use:   "panel",
 		Short: "Open the control panel in a browser",
 		Long: `Prints a link that opens the control panel once. It expires after ten minutes; the session
@@ -33,21 +37,30 @@ and say with --role and --product what that person may do:
   admin      may do everything
 
 With --listen the panel runs here instead, with your certificate, until you press Ctrl-C.
-A browser then needs no certificate and shows no warning.`,
+A browser then needs no certificate and shows no warning. --role, --product and --for limit
+that session too.
+
+A session never allows more than your certificate does, and it ends with that certificate.`,
 		Example: `  failoverd panel
   failoverd panel --name "Ada" --role viewer --product shop --for 2h
   failoverd panel --listen 127.0.0.1:7490
   failoverd panel --sessions`,
 		Args: cobra.NoArgs,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
-			ask.Role, ask.For = journal.Role(role), lasts.String()
+			ask.Role = journal.Role(role)
+			if cmd.Flags().Changed("for") {
+				ask.For = lasts.String()
+			}
+			if output != asTable && !sessions {
+				return usagef("--output is for --sessions")
+			}
 			switch {
 			case listen != "":
 				ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 				defer stop()
-				return c.panelHere(ctx, client, listen)
+				return c.panelHere(ctx, client, listen, ask)
 			case sessions:
-				return c.panelSessions(ctx, client)
+				return c.panelSessions(ctx, client, output)
 			case end != "":
 				return client.EndSession(ctx, end)
 			}
@@ -61,20 +74,27 @@ A browser then needs no certificate and shows no warning.`,
 	})
 	f := cmd.Flags()
 	f.StringVar(&ask.Name, "name", "", "whom the link is for, instead of you")
-	f.StringVar(&role, "role", "admin", "what that person may do: viewer, operator or admin")
-	f.StringSliceVar(&ask.Products, "product", nil, "the `products` that the link is for (default all)")
+	f.StringVar(&role, "role", "", "what that person may do: viewer, operator or admin (default admin, or viewer for a viewer)")
+	f.StringSliceVar(&ask.Products, "product", nil, "the `products` that the link is for (default all of yours)")
 	f.DurationVar(&lasts, "for", 12*time.Hour, "how long the session lasts")
 	f.StringVar(&listen, "listen", "", "run the panel here, on this loopback `host:port`")
 	f.BoolVar(&sessions, "sessions", false, "list who uses the panel")
 	f.StringVar(&end, "end", "", "end the session with this `ID`")
+	formatFlag(cmd, &output)
 	cmd.MarkFlagsMutuallyExclusive("listen", "sessions", "end")
+	for _, flag := range []string{"name", "role", "product", "for"} {
+		cmd.MarkFlagsMutuallyExclusive(flag, "sessions", "end")
+	}
 	return cmd
 }
 
-func (c *cli) panelSessions(ctx context.Context, client *api.Client) error {
+func (c *cli) panelSessions(ctx context.Context, client *api.Client, output format) error {
 	all, err := client.Sessions(ctx)
 	if err != nil {
 		return err
+	}
+	if output != asTable {
+		return c.encode(output, all)
 	}
 	if len(all) == 0 {
 		c.println("nobody uses the panel")
@@ -85,17 +105,51 @@ func (c *cli) panelSessions(ctx context.Context, client *api.Client) error {
 		if len(s.Products) > 0 {
 			products = strings.Join(s.Products, ", ")
 		}
-		c.printf("%s  %s, %s of %s, by %s, until %s\n", s.ID, s.Name, s.Role, products, s.Way, s.Until.Local().Format("2006-01-02 15:04"))
+		way := s.Way
+		if s.IssuedBy != "" {
+			way += " from " + s.IssuedBy
+		}
+		c.printf("%s  %s, %s of %s, by %s, until %s\n", s.ID, s.Name, s.Role, products, way, s.Until.Local().Format("2006-01-02 15:04"))
 	}
 	return nil
 }
 
 // panelHere serves the panel on this machine, as a client of the watchers.
-func (c *cli) panelHere(ctx context.Context, client *api.Client, addr string) error {
-	url, wait, err := login.Here(ctx, addr, client.Actor, panel.New(panel.Config{Client: client}))
+func (c *cli) panelHere(ctx context.Context, client *api.Client, addr string, ask api.LinkRequest) error {
+	if ask.Name != "" {
+		return usagef("--listen and --name do not go together: the watchers record what this panel does under your certificate's name")
+	}
+	owner, err := c.caller()
+	if err != nil {
+		return err
+	}
+	var known api.InventoryReply
+	if len(ask.Products) > 0 {
+		if known, err = client.Inventory(ctx); err != nil {
+			return err
+		}
+	}
+	session, lasts, err := control.Grant(owner, ask, known.Products)
+	if err != nil {
+		return err
+	}
+	if ask.For == "" {
+		lasts = login.Forever
+	}
+	url, wait, err := login.Here(ctx, addr, session, lasts, panel.New(panel.Config{Client: client}))
 	if err != nil {
 		return usagef("--listen: %w", err)
 	}
 	c.println(url)
 	return wait()
+}
+
+// caller returns whom the watchers will take this command for.
+func (c *cli) caller() (control.Caller, error) {
+	with, err := c.findConnection()
+	if err != nil || !with.hasCertificate() {
+		return control.Caller{Actor: c.actor()}, err
+	}
+	cert, err := pki.Inspect(with.cert)
+	return control.Caller{Actor: cert.Name, Identity: pki.Identity{Role: cert.Role, Name: cert.Name, Products: cert.Products}}, err
 }

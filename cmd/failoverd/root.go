@@ -4,15 +4,11 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/tls"
-	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/pki"
 )
 
 // cli is what all commands share.
@@ -20,12 +16,6 @@ type cli struct {
 	streams
 	connection connection
 	lines      *bufio.Reader // of in, once something was asked
-}
-
-// connection is how to reach the watchers.
-type connection struct {
-	endpoints     []string
-	ca, cert, key string
 }
 
 func newRootCommand(c *cli) *cobra.Command {
@@ -42,9 +32,9 @@ Change the master:      failoverd switchover PRODUCT --dry-run, then without --d
 Before manual work:     failoverd pause PRODUCT --reason "rack move" --for 2h
 When a failover waits:  failoverd explain PRODUCT shows which server it waits for, and how to override
 
-Commands ask a watcher. Give the addresses with --endpoints or FAILOVERD_ENDPOINTS
-(host:port, comma separated; one that answers is enough), and your certificate with
---ca, --cert and --key or FAILOVERD_CA, FAILOVERD_CERT and FAILOVERD_KEY.
+Commands ask a watcher. Its address and your certificate come from --endpoints, --ca, --cert
+and --key, else from FAILOVERD_ENDPOINTS, FAILOVERD_CA, FAILOVERD_CERT and FAILOVERD_KEY,
+else from ~/.config/failoverd/client.yaml or /etc/failoverd/client.yaml.
 
 Durations are written as 90s, 15m, 2h, 30d or 1d12h.
 
@@ -91,25 +81,15 @@ func (c *cli) withClient(run func(context.Context, *api.Client, []string) error)
 	}
 }
 
-// client returns the watchers' client that flags and environment ask for.
+// client returns the watchers' client that flags, environment and client file ask for.
 func (c *cli) client() (*api.Client, error) {
-	with := c.connection
-	with.ca = cmp.Or(with.ca, c.env("FAILOVERD_CA"))
-	with.cert = cmp.Or(with.cert, c.env("FAILOVERD_CERT"))
-	with.key = cmp.Or(with.key, c.env("FAILOVERD_KEY"))
-	if len(with.endpoints) == 0 {
-		for _, endpoint := range strings.Split(c.env("FAILOVERD_ENDPOINTS"), ",") {
-			if endpoint = strings.TrimSpace(endpoint); endpoint != "" {
-				with.endpoints = append(with.endpoints, endpoint)
-			}
-		}
-	}
-	if len(with.endpoints) == 0 {
-		with.endpoints = []string{api.DefaultListen}
+	with, err := c.findConnection()
+	if err != nil {
+		return nil, err
 	}
 	tlsConfig, err := with.tls()
 	if err != nil {
-		return nil, usageError(err)
+		return nil, err
 	}
 	client, err := api.NewClient(with.endpoints, tlsConfig)
 	if err != nil {
@@ -120,23 +100,6 @@ func (c *cli) client() (*api.Client, error) {
 		client.RetryFor = c.retryFor
 	}
 	return client, nil
-}
-
-func (c connection) tls() (*tls.Config, error) {
-	given := 0
-	for _, path := range []string{c.ca, c.cert, c.key} {
-		if path != "" {
-			given++
-		}
-	}
-	switch given {
-	case 0:
-		return nil, nil
-	case 3:
-		_, client, err := pki.LoadTLS(c.ca, c.cert, c.key)
-		return client, err
-	}
-	return nil, fmt.Errorf("--ca, --cert and --key (or FAILOVERD_CA, _CERT and _KEY) go together")
 }
 
 // actor is the name of the caller for the history. With TLS the certificate's name is used instead.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,18 +21,22 @@ import (
 func (c *cli) tlsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "tls",
-		Short: "Make and show the certificates of this installation",
+		Short: "Make, show and revoke the certificates of this installation",
 		Long: `Each installation has one certificate authority (CA). Every certificate carries its owner's
-role: watcher, operator, follower (web servers), dump or guard (database servers). Create the
-CA once, keep ca.key off the servers, and give each owner its own certificate and key.`,
+role: watcher, operator, viewer, follower (web servers), dump or guard (database servers). It
+can be bound to products. Create the CA once, keep ca.key off the servers, and give each owner
+its own certificate and key.`,
 		Example: `  failoverd tls ca
   failoverd tls cert --role watcher --name w1 --host w1.example.net,10.0.0.11
   failoverd tls cert --role operator --name alice
-  failoverd tls renew`,
+  failoverd tls cert --role viewer --name bob --product shop
+  failoverd tls renew
+  failoverd tls revoke --role viewer --name bob`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(c.tlsCACommand(), c.tlsIssuerCommand(), c.tlsCertCommand(), c.tlsRenewCommand(), c.tlsShowCommand())
+	cmd.AddCommand(c.tlsCACommand(), c.tlsIssuerCommand(), c.tlsCertCommand(), c.tlsRenewCommand(), c.tlsShowCommand(),
+		c.tlsRevokeCommand(), c.tlsRevokedCommand())
 	return cmd
 }
 
@@ -86,7 +91,7 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 		Use:   "cert --role ROLE --name NAME",
 		Short: "Issue a certificate: NAME.crt and NAME.key",
 		Args:  cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			if request.Name == "" || strings.ContainsAny(request.Name, "/\\") {
 				return usagef("--name %q cannot be a file's name", request.Name)
 			}
@@ -96,12 +101,22 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 			if request.Role == pki.RoleWatcher && len(request.Hosts) == 0 {
 				return usagef("a watcher needs --host: the names and IP addresses under which the others, operators and web servers reach it")
 			}
+			if request.Name == "ca" || request.Name == "issuer" {
+				return usagef("--name %s would take the files of the CA: choose another name", request.Name)
+			}
+			if request.Role == pki.RoleWatcher && len(request.Products) > 0 {
+				return usagef("a watcher watches all products: leave --product out")
+			}
+			if cmd.Flags().Changed("product") && (len(request.Products) == 0 || slices.ContainsFunc(request.Products, isNotPlain)) {
+				return usagef("--product %q is not a list of products' names", strings.Join(request.Products, ","))
+			}
 			if days < 1 {
 				return usagef("--days must be at least 1")
 			}
 			request.Validity = time.Duration(days) * 24 * time.Hour
 			file := func(name string) string { return filepath.Join(dir, name) }
 			cert, key := file(request.Name+".crt"), file(request.Name+".key")
+			old, _ := pki.Inspect(cert) // most often there is none
 			if err := pki.Issue(file("ca.crt"), file("ca.key"), cert, key, request); err != nil {
 				return existing(err, "\"failoverd tls renew "+request.Name+"\" renews it")
 			}
@@ -109,7 +124,11 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			c.printf("%s and %s, for the role %s, valid until %s\n", cert, key, request.Role, made.NotAfter.UTC().Format(time.DateOnly))
+			c.printf("%s and %s, for the role %s, valid until %s\n", cert, key, roleOf(made), made.NotAfter.UTC().Format(time.DateOnly))
+			if old.Role != "" {
+				c.printf("The old pair stays valid until you revoke it:\n  failoverd tls revoke --role %s --name %s --key-id %s\n", old.Role,
+					quoted(old.Name), old.Key)
+			}
 			if browser {
 				bundle := file(request.Name + ".p12")
 				password, err := pki.ForBrowser(file("ca.crt"), cert, key, bundle)
@@ -127,12 +146,34 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 	f.StringVar(&request.Role, "role", "", "one of "+strings.Join(pki.Roles, ", "))
 	f.StringVar(&request.Name, "name", "", "the owner's name, as logs and the history show it")
 	f.StringSliceVar(&request.Hosts, "host", nil, "`name or IP` under which the owner is reached; a watcher needs one")
+	f.StringSliceVar(&request.Products, "product", nil, "the only `products` that it is valid for (default all)")
 	f.IntVar(&days, "days", 365, "how long it is valid")
 	f.BoolVar(&request.Replace, "replace", false, "put a new pair in place of the old one, with another key; running programs notice it")
 	_ = cmd.MarkFlagRequired("role")
 	_ = cmd.MarkFlagRequired("name")
 	_ = cmd.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(pki.Roles, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
+}
+
+// isNotPlain reports whether a text is empty, or has more than the letters, digits and marks that a product's name may have.
+func isNotPlain(text string) bool { return !plainWord.MatchString(text) }
+
+var plainWord = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
+
+// quoted returns a text as one word of a command line.
+func quoted(text string) string {
+	if isNotPlain(text) {
+		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	}
+	return text
+}
+
+// roleOf returns the role of a certificate, with the products that it is bound to.
+func roleOf(cert pki.Certificate) string {
+	if len(cert.Products) > 0 {
+		return cert.Role + " of " + strings.Join(cert.Products, ", ")
+	}
+	return cmp.Or(cert.Role, "authority")
 }
 
 // existing adds what to do about a file that is there already.
@@ -159,8 +200,7 @@ func (c *cli) tlsShowCommand() *cobra.Command {
 					return err
 				}
 				certificates[path] = cert
-				role, look := cert.Role, console.Plain
-				role = cmp.Or(role, "authority")
+				role, look := roleOf(cert), console.Plain
 				left := cert.NotAfter.Sub(c.now())
 				expires := fmt.Sprintf("%s, in %d days", cert.NotAfter.UTC().Format("2006-01-02"), int(left.Hours()/24))
 				switch {

@@ -316,7 +316,8 @@ func (c *Client) setCallerHeaders(r *http.Request) {
 	if person, ok := r.Context().Value(onBehalfKey{}).(string); ok {
 		actor, via = person, ViaPanel
 	}
-	for name, value := range map[string]string{ActorHeader: actor, ViaHeader: via} {
+	issuer, _ := r.Context().Value(issuerKey{}).(string)
+	for name, value := range map[string]string{ActorHeader: actor, ViaHeader: via, IssuerHeader: issuer} {
 		if value != "" {
 			r.Header.Set(name, value)
 		}

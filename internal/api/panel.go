@@ -13,7 +13,7 @@ import (
 type LinkRequest struct {
 	// Name is the person whom the link is for, the caller when empty.
 	Name string `json:"name,omitempty"`
-	// Role is what that person may do, admin when empty. Products limits the session to these products.
+	// Role is what that person may do, and Products limits the session. When empty, they are the most that the caller may give.
 	Role     journal.Role `json:"role,omitempty"`
 	Products []string     `json:"products,omitempty"`
 	// For is how long the session lasts ("12h").
@@ -45,6 +45,19 @@ type PanelSession struct {
 	Way      string       `json:"way"`
 	Since    time.Time    `json:"since"`
 	Until    time.Time    `json:"until"`
+	// IssuedBy is the name in the certificate that asked for the link, empty when none did.
+	IssuedBy string `json:"issuedBy,omitempty"`
+}
+
+// IssuerHeader names who issued the session of the panel user in ActorHeader. It counts only when that one does.
+const IssuerHeader = "X-Failoverd-Issuer"
+
+// issuerKey is the context key of the value for IssuerHeader.
+type issuerKey struct{}
+
+// WithIssuer returns a context whose requests tell the watchers who issued the panel user's session.
+func WithIssuer(ctx context.Context, name string) context.Context {
+	return context.WithValue(ctx, issuerKey{}, name)
 }
 
 // HashSecret returns the SHA-256 hash of the secret of a login link or a panel session. The journal stores only this hash.
@@ -56,7 +69,7 @@ func HashSecret(secret string) string {
 // SessionOf converts a panel session from its form in the journal to its form in the API, which omits the secret's hash.
 func SessionOf(s journal.Session) PanelSession {
 	return PanelSession{ID: s.ID(), Name: s.Name, Role: s.Role, Products: append([]string{}, s.Products...), Way: s.Way, Since: s.Since,
-		Until: s.Until}
+		Until: s.Until, IssuedBy: s.IssuedBy()}
 }
 
 // PanelLink returns a one-time login link for the panel.

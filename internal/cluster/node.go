@@ -55,6 +55,8 @@ type Config struct {
 
 	// ServerTLS and ClientTLS are what pki.LoadTLS returns. The node adds that the other end must be a watcher.
 	ServerTLS, ClientTLS *tls.Config
+	// Check, if set, refuses the certificate at the other end of a connection. It is asked again while the connection is open.
+	Check func(*tls.ConnectionState) error
 
 	// Bootstrap lets a node without state found the cluster of Peers. See bootstrap in bootstrap.go for what
 	// keeps it from founding a second one.

@@ -31,16 +31,19 @@ type stream struct {
 	listener       net.Listener
 	advertise      address
 	server, client *tls.Config
+	check          func(*tls.ConnectionState) error
 	log            hclog.Logger
 	ready          chan net.Conn // handshake done, caller is a watcher
 
 	parted chan struct{} // a watcher has ended its last connection to this one
 
-	mu      sync.Mutex
-	conns   map[net.Conn]string // with the name of the watcher that called; "" when we did
-	callers map[string]bool     // who has called since the start
-	isCut   bool
-	contact map[string]time.Time // peer address → when it last answered us
+	mu       sync.Mutex
+	conns    map[net.Conn]string // with the name of the watcher that called; "" when we did
+	callers  map[string]bool     // who has called since the start
+	isCut    bool
+	contact  map[string]time.Time              // peer address → when it last answered us
+	shown    map[string]pki.Identity           // peer address → the certificate that it showed last
+	accepted map[net.Conn]*tls.ConnectionState // those that recheck looks at
 
 	closeOnce sync.Once
 	closed    chan struct{}
@@ -82,7 +85,14 @@ func listen(cfg Config, log hclog.Logger) (*stream, error) {
 		callers:   map[string]bool{},
 		contact:   map[string]time.Time{},
 		closed:    make(chan struct{}),
+		check:     cfg.Check,
+		shown:     map[string]pki.Identity{},
+		accepted:  map[net.Conn]*tls.ConnectionState{},
 	}
+	if s.check == nil {
+		s.check = func(*tls.ConnectionState) error { return nil }
+	}
+	s.workers.Go(s.recheck)
 	s.workers.Go(s.welcome)
 	return s, nil
 }
@@ -113,7 +123,11 @@ func (s *stream) admit(raw net.Conn) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), handshakeLimit)
 	defer cancel()
-	if err := conn.HandshakeContext(ctx); err != nil {
+	err := conn.HandshakeContext(ctx)
+	if err == nil {
+		err = s.accept(conn, "")
+	}
+	if err != nil {
 		s.release(conn)
 		// A port check that says nothing is no news, and neither is what our own cut ended.
 		if !s.down() && !errors.Is(err, io.EOF) {
@@ -162,6 +176,10 @@ func (s *stream) dial(ctx context.Context, to string) (net.Conn, error) {
 	if !s.track(conn, "") {
 		conn.Close()
 		return nil, errCut
+	}
+	if err := s.accept(conn.(*tls.Conn), to); err != nil {
+		s.release(conn)
+		return nil, fmt.Errorf("dial watcher %s: %w", to, err)
 	}
 	return &peerConn{Conn: conn, stream: s, dialled: to}, nil
 }

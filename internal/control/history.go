@@ -11,8 +11,8 @@ import (
 )
 
 // History returns the latest n entries of a product, or of all products if product is empty. The newest is last.
-func (s *Service) History(product string, n int) ([]journal.Entry, error) {
-	state := s.watcher.State()
+func (s *Service) History(by Caller, product string, n int) ([]journal.Entry, error) {
+	state := s.stateFor(by)
 	entries, own := []journal.Entry{}, 0
 	for _, e := range state.History {
 		if product == "" || e.Product == product || e.Product == "" { // an entry without a product concerns all
@@ -30,12 +30,15 @@ func (s *Service) History(product string, n int) ([]journal.Entry, error) {
 }
 
 // Plan returns the state of the plan with this ID as soon as it has ended, or when wait has passed. An unknown ID is a NotFound error.
-func (s *Service) Plan(ctx context.Context, id uint64, wait time.Duration) (found api.PlanState, err error) {
+func (s *Service) Plan(ctx context.Context, by Caller, id uint64, wait time.Duration) (found api.PlanState, err error) {
 	ended := s.clock.Await(ctx, wait, func() (bool, <-chan struct{}) {
 		changed := s.watcher.Changed()
-		found, err = planState(s.watcher.State(), id)
+		found, err = planState(s.stateFor(by), id)
 		return err != nil || found.Finished(), changed
 	})
+	if err != nil && by.isBound() {
+		return found, api.Errorf(api.NotFound, "the products of your certificate have no plan %d", id)
+	}
 	if ended {
 		return found, err
 	}

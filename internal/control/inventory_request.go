@@ -13,8 +13,8 @@ import (
 )
 
 // Inventory returns the current inventory as YAML.
-func (s *Service) Inventory() api.InventoryReply {
-	state := s.watcher.State()
+func (s *Service) Inventory(by Caller) api.InventoryReply {
+	state := s.stateFor(by)
 	names := state.Names()
 	if names == nil {
 		names = []string{}

@@ -92,13 +92,17 @@ func (s *Service) awaitRewindRecorded(ctx context.Context, product string, plan 
 }
 
 // callingServer returns the server with this UUID and its product. The product is nil if there is no such server.
-// It returns a Forbidden error if the caller is the guard of another server.
+// It returns a Forbidden error if the caller is the guard of another server, or is bound to other products.
 func (s *Service) callingServer(by Caller, uuid string) (*journal.Product, topology.Server, error) {
 	state := s.watcher.State()
 	for _, name := range state.Names() {
 		for _, server := range state.Products[name].Chain.Servers {
 			if server.UUID == "" || server.UUID != uuid {
 				continue
+			}
+			if !by.Sees(name) {
+				return nil, server, api.Errorf(api.Forbidden, "the certificate of %q is not for the product of this server", by.Actor).
+					WithHelp("\"failoverd tls cert --role guard --name SERVER --product PRODUCT\" makes one for it")
 			}
 			if by.Guard && by.Actor != server.Name && by.Actor != server.Host {
 				return nil, server, api.Errorf(api.Forbidden, "the certificate of %q says nothing about server %s", by.Actor, server.Name).

@@ -26,6 +26,8 @@ type Service struct {
 	doctor      Doctor
 	verifier    *verify.Service
 	publishable func([]topology.Chain) error
+	members     Members
+	authorities []string
 
 	// inventoryMu is held from the last read of the inventory until its change is in the journal.
 	inventoryMu sync.Mutex
@@ -47,13 +49,18 @@ type Config struct {
 	Verifier *verify.Service
 	// Publishable, if set, returns an error when a config with these chains would be too large for web servers.
 	Publishable func([]topology.Chain) error
+	// Members, if set, keeps a revocation from cutting a watcher off.
+	Members Members
+	// Authorities, if set, are the key IDs of the CAs that this watcher trusts. What others' certificates issued does not count.
+	Authorities []string
 }
 
 // New returns the Service of a watcher.
 func New(w Watcher, cfg Config) *Service {
 	return &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: newWebServers(cfg.Feed),
 		watcher: w, clock: cfg.Clock, keepLog: cfg.KeepLog,
-		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, publishable: cfg.Publishable}
+		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, publishable: cfg.Publishable,
+		members: cfg.Members, authorities: cfg.Authorities}
 }
 
 // Watcher gives a Service access to the journal and to the status probes of its watcher.
@@ -91,6 +98,8 @@ type Live struct {
 type Caller struct {
 	// Actor is the name for the history. Via is the tool that sent the request.
 	Actor, Via string
+	// IssuedBy is who issued the actor's panel session, if that is somebody else.
+	IssuedBy string
 	// Guard is true for the guard of a database server, which may ask only about that server.
 	Guard bool
 	// Identity is what the caller's certificate says. It is zero without TLS and for the users of this watcher's panel.
@@ -117,7 +126,7 @@ func (s *Service) Product(name string) (*journal.Product, error) {
 
 // propose commits a command to the journal in the caller's name. It returns the ID of the plan that the command starts, or 0.
 func (s *Service) propose(ctx context.Context, by Caller, c journal.Command) (plan uint64, err error) {
-	c.At, c.Actor, c.Via = s.clock.Now(), by.Actor, by.Via
+	c.At, c.Actor, c.Via, c.IssuedBy = s.clock.Now(), by.Actor, by.Via, by.IssuedBy
 	return s.watcher.Propose(ctx, c)
 }
 

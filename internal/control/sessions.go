@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
 )
 
 const (
@@ -22,28 +23,12 @@ const (
 
 // CreateLink returns a link that logs one person in to the panel, once.
 func (s *Service) CreateLink(ctx context.Context, by Caller, ask api.LinkRequest) (api.LinkReply, error) {
-	ask.Name = cmp.Or(ask.Name, by.Actor)
-	ask.Role = cmp.Or(ask.Role, journal.Admin)
-	lasts := defaultSessionLength
-	if ask.For != "" {
-		var err error
-		if lasts, err = time.ParseDuration(ask.For); err != nil || lasts <= 0 || lasts > maxSessionLength {
-			return api.LinkReply{}, api.BadRequestf("for: %q is not a duration such as 8h, of at most %d days", ask.For,
-				maxSessionLength/(24*time.Hour))
-		}
-	}
-	if !slices.Contains(journal.Roles, ask.Role) {
-		return api.LinkReply{}, api.BadRequestf("role %q is not viewer, operator or admin", ask.Role)
-	}
-	state := s.watcher.State()
-	for _, product := range ask.Products {
-		if state.Products[product] == nil {
-			return api.LinkReply{}, NoProduct(product, state.Names())
-		}
+	session, lasts, err := Grant(by, ask, s.watcher.State().Names())
+	if err != nil {
+		return api.LinkReply{}, err
 	}
 	secret, until := rand.Text(), s.clock.Now().Add(linkTTL).UTC().Truncate(time.Second)
-	link := journal.Link{Hash: api.HashSecret(secret), Until: until, For: lasts,
-		Session: journal.Session{Name: truncate(strings.TrimSpace(ask.Name)), Role: ask.Role, Products: ask.Products, Way: "link"}}
+	link := journal.Link{Hash: api.HashSecret(secret), Until: until, For: lasts, Session: session}
 	if err := s.commit(ctx, by, journal.Command{SessionChange: &journal.SessionChange{Link: &link}}); err != nil {
 		return api.LinkReply{}, err
 	}
@@ -52,21 +37,73 @@ func (s *Service) CreateLink(ctx context.Context, by Caller, ask api.LinkRequest
 	return api.LinkReply{URL: strings.TrimSuffix(own, "/") + path, Path: path, Until: until}, nil
 }
 
-// Sessions returns the panel sessions that have not expired.
-func (s *Service) Sessions() []api.PanelSession {
+// Grant returns the session that a link of this caller opens, and how long it lasts. It refuses more than the caller's certificate
+// allows, and a product that is not one of products.
+func Grant(by Caller, ask api.LinkRequest, products []string) (session journal.Session, lasts time.Duration, err error) {
+	most := journal.Admin
+	if by.Identity.Role == pki.RoleViewer {
+		most = journal.Viewer
+	}
+	session = journal.Session{Name: cmp.Or(strings.TrimSpace(ask.Name), by.Actor), Role: cmp.Or(ask.Role, most), Products: ask.Products,
+		Way: journal.WayLink, Issuer: by.Credential()}
+	if len(ask.Products) == 0 {
+		session.Products = by.Identity.Products
+	}
+	lasts, err = time.ParseDuration(cmp.Or(ask.For, defaultSessionLength.String()))
+	switch {
+	case err != nil || lasts <= 0 || lasts > maxSessionLength:
+		return session, 0, api.BadRequestf("for: %q is not a duration such as 8h, of at most %d days", ask.For, maxSessionLength/(24*time.Hour))
+	case ask.Name != "" && !isName(session.Name):
+		return session, 0, api.BadRequestf("name: %q is not a name of one line and at most 255 bytes", truncate(ask.Name))
+	case !slices.Contains(journal.Roles, session.Role):
+		return session, 0, api.BadRequestf("role %q is not viewer, operator or admin", session.Role)
+	case !most.Includes(session.Role):
+		return session, 0, api.Errorf(api.Forbidden, "a viewer's certificate cannot give the role %s", session.Role).
+			WithHelp("leave --role out")
+	}
+	for _, product := range ask.Products {
+		if !by.Sees(product) {
+			return session, 0, api.Errorf(api.Forbidden, "the certificate of %q is not for %q", by.Actor, product).WithHelp("leave --product out")
+		}
+		if !slices.Contains(products, product) {
+			return session, 0, NoProduct(product, by.seen(products))
+		}
+	}
+	return session, lasts, nil
+}
+
+// LiveSessions returns the panel sessions that have not expired, and whose issuers are still trusted.
+func (s *Service) LiveSessions() []journal.Session {
+	return slices.DeleteFunc(slices.Clone(s.watcher.State().Sessions), func(session journal.Session) bool {
+		return !s.clock.Now().Before(session.Until) || !s.isValid(session.Issuer)
+	})
+}
+
+// Sessions returns the live panel sessions that the caller may list and end.
+func (s *Service) Sessions(by Caller) []api.PanelSession {
 	out := []api.PanelSession{}
-	for _, session := range s.watcher.State().Sessions {
-		if s.clock.Now().Before(session.Until) {
+	for _, session := range s.LiveSessions() {
+		if by.manages(session) {
 			out = append(out, api.SessionOf(session))
 		}
 	}
 	return out
 }
 
+// manages reports whether the caller may list and end a session. Viewers and bound operators manage only those that they issued.
+func (c Caller) manages(session journal.Session) bool {
+	return c.Identity.Role != pki.RoleViewer && !c.isBound() || session.Issuer != nil && session.Issuer.Key == c.Identity.Key
+}
+
 // OpenSession records a logged-in browser's panel session in the journal. If ask.Used names a one-time login link, it uses the link up.
 func (s *Service) OpenSession(ctx context.Context, by Caller, ask api.SessionRequest) (api.PanelSession, error) {
 	if ask.Session.Hash == "" {
 		return api.PanelSession{}, api.BadRequestf("session: the hash is missing")
+	}
+	for _, link := range s.watcher.State().Links {
+		if link.Hash == ask.Used && !s.isValid(link.Session.Issuer) {
+			return api.PanelSession{}, api.Errorf(api.Stale, "the certificate that issued the link is no longer trusted")
+		}
 	}
 	if ask.Used == "" {
 		ask.Session.Since = s.clock.Now()
@@ -84,7 +121,7 @@ func (s *Service) OpenSession(ctx context.Context, by Caller, ask api.SessionReq
 
 // EndSession logs a panel session out at every watcher.
 func (s *Service) EndSession(ctx context.Context, by Caller, id string) error {
-	if !slices.ContainsFunc(s.watcher.State().Sessions, func(session journal.Session) bool { return session.ID() == id }) {
+	if !slices.ContainsFunc(s.watcher.State().Sessions, func(one journal.Session) bool { return one.ID() == id && by.manages(one) }) {
 		return api.Errorf(api.NotFound, "there is no session %s", id).WithHelp("\"failoverd panel --sessions\" lists them")
 	}
 	return s.commit(ctx, by, journal.Command{SessionChange: &journal.SessionChange{End: id}})

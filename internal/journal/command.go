@@ -20,6 +20,8 @@ type Command struct {
 	Actor string    `json:"actor"`
 	// Via is the way by which a person asked, empty when failoverd acts by itself.
 	Via string `json:"via,omitempty"`
+	// IssuedBy is as in Entry.
+	IssuedBy string `json:"issuedBy,omitempty"`
 
 	Inventory     *Inventory     `json:"inventory,omitempty"`
 	Mode          *SetMode       `json:"mode,omitempty"`
@@ -37,6 +39,8 @@ type Command struct {
 	Copies        *Copies        `json:"copies,omitempty"`
 	Stale         *Stale         `json:"stale,omitempty"`
 	SessionChange *SessionChange `json:"visit,omitempty"`
+	Revoke        *Revocation    `json:"revoke,omitempty"`
+	Refusal       *Refusal       `json:"refusal,omitempty"`
 	Hooked        *Hooked        `json:"hooked,omitempty"`
 	News          *News          `json:"news,omitempty"`
 	Moved         *Moved         `json:"moved,omitempty"`
@@ -203,12 +207,21 @@ func (c Command) About() string {
 // for it or has changed since the command before.
 func (c Command) Notes() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.Copies != nil ||
+		c.Revoke != nil || c.Refusal != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
 		c.Roll != nil || c.Found != nil || c.Verified != nil
 }
 
 // Do is Apply for a decoded command.
 func (s *State) Do(index uint64, c Command) error {
+	if err := s.do(index, c); err != nil {
+		return err
+	}
+	s.noteIssuer(index, c)
+	return nil
+}
+
+func (s *State) do(index uint64, c Command) error {
 	switch {
 	case c.Inventory != nil:
 		return s.inventory(index, c)
@@ -241,7 +254,11 @@ func (s *State) Do(index uint64, c Command) error {
 	case c.Stale != nil:
 		return s.stale(*c.Stale)
 	case c.SessionChange != nil:
-		return s.visit(c)
+		return s.visit(index, c)
+	case c.Revoke != nil:
+		return s.revoke(index, c)
+	case c.Refusal != nil:
+		return s.refusal(index, c)
 	case c.Hooked != nil:
 		return s.hooked(*c.Hooked)
 	case c.News != nil:

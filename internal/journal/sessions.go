@@ -1,8 +1,10 @@
 package journal
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -39,6 +41,20 @@ type Session struct {
 	Way   string    `json:"way"`
 	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until,omitzero"`
+	// Issuer is the certificate that asked for the link, and the session ends with it. It is nil for single sign-on, without TLS,
+	// and before 0.3.0.
+	Issuer *Credential `json:"issuer,omitempty"`
+}
+
+// WayLink is the Way of a session that a link opened.
+const WayLink = "link"
+
+// IssuedBy returns the name of the issuer, or "".
+func (s Session) IssuedBy() string {
+	if s.Issuer == nil {
+		return ""
+	}
+	return s.Issuer.Name
 }
 
 // ID names the session without its secret.
@@ -67,13 +83,21 @@ type SessionChange struct {
 // visitsKept bounds the links and the sessions. The oldest go first.
 const visitsKept = 1000
 
-func (s *State) visit(c Command) error {
+func (s *State) visit(index uint64, c Command) error {
 	over := func(until time.Time) bool { return !c.At.Before(until) }
 	links := slices.DeleteFunc(slices.Clone(s.Links), func(l Link) bool { return over(l.Until) })
 	sessions := slices.DeleteFunc(slices.Clone(s.Sessions), func(one Session) bool { return over(one.Until) })
 	v := c.SessionChange
 	switch {
 	case v.Link != nil:
+		if issuer := v.Link.Session.Issuer; issuer != nil {
+			if s.IsRevoked(*issuer) {
+				return fmt.Errorf("the certificate of %s was revoked meanwhile: %w", issuer.Name, ErrStale)
+			}
+			s.recordBounded(Entry{ID: index, At: c.At, What: WhatLink, To: v.Link.Session.Name, Actor: issuer.Name, Via: c.Via,
+				Why: fmt.Sprintf("%s of %s, for %s", v.Link.Session.Role, cmp.Or(strings.Join(v.Link.Session.Products, ", "), "all products"),
+					v.Link.For)})
+		}
 		links = append(links, *v.Link)
 	case v.Session != nil:
 		session := *v.Session
@@ -85,6 +109,9 @@ func (s *State) visit(c Command) error {
 			hash := session.Hash
 			session = links[at].Session
 			session.Hash, session.Since, session.Until = hash, c.At, c.At.Add(links[at].For)
+			if session.Issuer != nil && session.Issuer.Expires.Before(session.Until) {
+				session.Until = session.Issuer.Expires
+			}
 			links = slices.Delete(links, at, at+1)
 		}
 		sessions = append(sessions, session)
@@ -99,4 +126,20 @@ func (s *State) visit(c Command) error {
 	}
 	s.Links, s.Sessions = links[max(0, len(links)-visitsKept):], sessions[max(0, len(sessions)-visitsKept):]
 	return nil
+}
+
+// noteIssuer sets Entry.IssuedBy in the entries that a command has just made. That of a plan comes when the plan ends.
+func (s *State) noteIssuer(index uint64, c Command) {
+	if c.Accept != nil {
+		s.Products[c.Accept.Product].IssuedBy = c.IssuedBy
+	}
+	for i := len(s.History) - 1; i >= 0 && s.History[i].ID == index; i-- {
+		e, issuer := &s.History[i], c.IssuedBy
+		if p := s.Products[e.Product]; p != nil && e.Plan != 0 {
+			issuer = p.IssuedBy
+		}
+		if issuer != "" {
+			e.IssuedBy = issuer
+		}
+	}
 }

@@ -28,6 +28,8 @@ type State struct {
 	// Links and Sessions are those of people who use the panel.
 	Links    []Link    `json:"links,omitempty"`
 	Sessions []Session `json:"sessions,omitempty"`
+	// Revocations are those of certificates, oldest first.
+	Revocations []Revocation `json:"revocations,omitempty"`
 	// Incidents are those that are not over, or not delivered to all their targets, oldest first.
 	Incidents []Incident `json:"incidents,omitempty"`
 	// Told is the latest entry of the history that incidents were made of, 0 before the first time.
@@ -40,6 +42,8 @@ type Product struct {
 	Open  *promote.Progress `json:"open,omitempty"`
 	// OpenedAt is when the open plan was accepted, by the leader's clock.
 	OpenedAt time.Time `json:"openedAt,omitzero"`
+	// IssuedBy is Entry.IssuedBy for the latest plan.
+	IssuedBy string `json:"issuedBy,omitempty"`
 	// Cuts say where each epoch's history ends, oldest first: the latest cutsKept promotions. One
 	// that was overtaken before it said so has none.
 	Cuts []topology.Cut `json:"cuts,omitempty"`
@@ -76,12 +80,14 @@ type Entry struct {
 	GaveWay bool   `json:"gaveWay,omitempty"`
 	Actor   string `json:"actor"`
 	// Via is the way by which the actor asked: panel, cli or api; empty for failoverd itself.
-	Via   string `json:"via,omitempty"`
-	Why   string `json:"why,omitempty"`
-	Epoch uint64 `json:"epoch"`
-	Plan  uint64 `json:"plan,omitempty"`
-	From  string `json:"from,omitempty"`
-	To    string `json:"to,omitempty"`
+	Via string `json:"via,omitempty"`
+	// IssuedBy is who issued the panel session in which the actor asked, if that is somebody else.
+	IssuedBy string `json:"issuedBy,omitempty"`
+	Why      string `json:"why,omitempty"`
+	Epoch    uint64 `json:"epoch"`
+	Plan     uint64 `json:"plan,omitempty"`
+	From     string `json:"from,omitempty"`
+	To       string `json:"to,omitempty"`
 	// Seen is what the watchers saw of the master when a failover was planned.
 	Seen []promote.Witness `json:"seen,omitempty"`
 	// Until is when what was decided ends by itself, zero when it does not.

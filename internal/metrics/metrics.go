@@ -4,6 +4,7 @@ package metrics
 import (
 	"context"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,6 +28,8 @@ type Sources struct {
 	// Notifier is nil when no notifications are sent.
 	Notifier Notifier
 	Now      func() time.Time
+	// Products returns the only products that a scraper may see, or none if it may see all.
+	Products func(*http.Request) []string
 }
 
 // NewHandler returns the handler of /metrics.
@@ -36,7 +39,17 @@ func NewHandler(sources Sources) http.Handler {
 		&collector{Sources: sources, since: sources.Now(), promotions: map[[2]string]float64{}, aborted: map[[2]string]float64{},
 			skipped: map[string]float64{}},
 		notifyMetrics{sources.Notifier})
-	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second})
+	options := promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second}
+	all := promhttp.HandlerFor(registry, options)
+	var bound sync.Map // handlers by their products, because each counts its own requests
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handler := all
+		if products := sources.Products(r); len(products) > 0 {
+			kept, _ := bound.LoadOrStore(strings.Join(products, "\x00"), promhttp.HandlerFor(only(products, registry), options))
+			handler = kept.(http.Handler)
+		}
+		handler.ServeHTTP(w, r)
+	})
 }
 
 // collector is the prometheus.Collector that computes the metrics from Sources at each scrape.

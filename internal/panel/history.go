@@ -88,8 +88,11 @@ func whatOf(e journal.Entry) string {
 }
 
 func byOf(e journal.Entry) string {
-	if e.Via == "" {
+	switch {
+	case e.Via == "":
 		return e.Actor
+	case e.IssuedBy != "":
+		return e.Actor + " (" + e.Via + ", session issued by " + e.IssuedBy + ")"
 	}
 	return e.Actor + " (" + e.Via + ")"
 }

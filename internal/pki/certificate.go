@@ -1,7 +1,6 @@
 package pki
 
 import (
-	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -36,14 +35,14 @@ func Inspect(certPath string) (Certificate, error) {
 	return certificateOf(cert), nil
 }
 
-// Fingerprint returns the SHA-256 of the first certificate.
-func Fingerprint(certPEM []byte) ([]byte, error) {
-	chain, err := parseChain(certPEM)
-	if err != nil {
-		return nil, err
+// Authorities returns Identity.Authority for each CA in a file.
+func Authorities(caPath string) ([]string, error) {
+	all, err := readChain(caPath)
+	var keys []string
+	for _, cert := range all {
+		keys = append(keys, digest(cert.RawSubjectPublicKeyInfo))
 	}
-	sum := sha256.Sum256(chain[0].Raw)
-	return sum[:], nil
+	return keys, err
 }
 
 func certificateOf(cert *x509.Certificate) Certificate {

@@ -94,13 +94,6 @@ func (m *Machine) braked(plan promote.Plan, at time.Time) error {
 	return m.state.Braked(plan, at)
 }
 
-// sessions are those of people who use the panel.
-func (m *Machine) sessions() []journal.Session {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.Sessions
-}
-
 // head is the newest published document.
 func (m *Machine) head() journal.Head {
 	m.mu.RLock()

@@ -153,9 +153,6 @@ func (w *Watcher) Has(product string) bool {
 	return ok
 }
 
-// Sessions are those of people who use the panel.
-func (w *Watcher) Sessions() []journal.Session { return w.machine.sessions() }
-
 // Changed returns a channel that is closed when the journal changes next.
 func (w *Watcher) Changed() <-chan struct{} {
 	w.mu.Lock()
@@ -167,7 +164,7 @@ func (w *Watcher) Changed() <-chan struct{} {
 // the product, so that a plan is taken up at once.
 func (w *Watcher) journalMoved(c journal.Command) {
 	// These come all the time, and change nothing that a prober or a controller goes by.
-	routine := c.HighWater != nil || c.Publish != nil || c.News != nil || c.SessionChange != nil
+	routine := c.HighWater != nil || c.Publish != nil || c.News != nil || c.SessionChange != nil || c.Revoke != nil || c.Refusal != nil
 	about := c.About()
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -18,6 +18,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel"
 	"github.com/failoverd/failoverd/internal/panel/login"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -78,7 +79,8 @@ func Run(ctx context.Context, o Options) error {
 	case interactive:
 		open, end := context.WithCancel(ctx)
 		defer end()
-		url, _, err := login.Here(open, "127.0.0.1:0", "demo", panel.New(panel.Config{Client: s.Client}))
+		url, _, err := login.Here(open, "127.0.0.1:0", journal.Session{Name: "demo", Role: journal.Admin}, login.Forever,
+			panel.New(panel.Config{Client: s.Client}))
 		if err != nil {
 			return err
 		}

@@ -42,6 +42,7 @@ func (c CLI) Run(t *testing.T, args ...string) (code int, out, errs string) {
 	cmd := exec.CommandContext(t.Context(), RaceProgram(t), args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = c.Stdin, &stdout, &stderr
 	inherited := slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "FAILOVERD_") })
+	inherited = append(inherited, "FAILOVERD_CLIENT="+os.DevNull)                   // not the developer's client file
 	cmd.Env = slices.Concat(inherited, c.Env, []string{"GORACE=atexit_sleep_ms=0"}) // the default is a second at each exit
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }           // a restore has a server to stop
 	cmd.WaitDelay = time.Minute

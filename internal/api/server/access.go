@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"net"
 	"net/http"
 	"slices"
@@ -17,7 +18,9 @@ type access struct {
 
 var (
 	anybody      = access{}
-	readers      = access{[]string{pki.RoleOperator, pki.RoleWatcher, pki.RoleFollower, pki.RoleDump}}
+	readers      = access{[]string{pki.RoleOperator, pki.RoleViewer, pki.RoleWatcher, pki.RoleFollower, pki.RoleDump}}
+	reporters    = access{[]string{pki.RoleOperator, pki.RoleWatcher, pki.RoleFollower, pki.RoleDump}}
+	viewers      = access{[]string{pki.RoleOperator, pki.RoleViewer, pki.RoleWatcher}}
 	people       = access{[]string{pki.RoleOperator, pki.RoleWatcher}}
 	peers        = access{[]string{pki.RoleWatcher}}
 	dumpServices = access{[]string{pki.RoleDump}}
@@ -25,7 +28,8 @@ var (
 	drillRunners = access{[]string{pki.RoleDump, pki.RoleOperator, pki.RoleWatcher}} // a person may drill, too
 )
 
-// authorize wraps next with the access check. With TLS, the role in the caller's certificate must be one that who allows.
+// authorize wraps next with the access check. With TLS, the caller's certificate must not be revoked, its role must be one
+// that who allows, and the request must be about its products.
 // Without TLS there are no roles: the local address and the Host header must both be loopback, the latter to stop DNS rebinding.
 func (h *handler) authorize(who access, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -38,20 +42,35 @@ func (h *handler) authorize(who access, next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
+		caller := pki.Identify(r.TLS)
+		if h.isRevoked(caller) {
+			h.refuseRevoked(w, r, caller)
+			return
+		}
 		h.Certificates.Record(*r.TLS, h.Now())
 		h.Certificates.closeOldConnection(w, r, h.Now())
-		role := pki.Role(r.TLS)
-		if who.roles == nil || slices.Contains(who.roles, role) {
-			next.ServeHTTP(w, r)
+		if refusal := who.check(caller, r); refusal != nil {
+			h.forbid(w, r, refusal.Message, refusal.Help)
 			return
 		}
-		if role == "" {
-			h.forbid(w, r, "no certificate was shown", "give --cert and --key")
-			return
-		}
-		h.forbid(w, r, "the role "+role+" may not do this", "it takes the role "+strings.Join(who.roles, " or ")+
-			": \"failoverd tls cert --role\"")
+		h.serveUntilRevoked(w, r, caller, next)
 	})
+}
+
+// check returns why the caller may not make the request, or nil.
+func (a access) check(caller pki.Identity, r *http.Request) *api.Error {
+	switch {
+	case a.roles == nil:
+		return nil
+	case caller.Role == "" && len(r.TLS.PeerCertificates) > 0:
+		return api.Errorf(api.Forbidden, "the certificate has no role that its CA may give").WithHelp("make one with \"failoverd tls cert\"")
+	case caller.Role == "":
+		return api.Errorf(api.Forbidden, "no certificate was shown").WithHelp("give --cert and --key")
+	case !slices.Contains(a.roles, caller.Role):
+		return api.Errorf(api.Forbidden, "the role %s may not do this", caller.Role).
+			WithHelp("it takes the role %s: \"failoverd tls cert --role\"", strings.Join(a.roles, " or "))
+	}
+	return checkScope(caller, r)
 }
 
 // forbid logs a forbidden request and answers it with 403. The answer has the reason (why) and what to do about it (help).
@@ -66,17 +85,27 @@ func actor(r *http.Request) string {
 	if r.TLS != nil && !isFromPanel(r) {
 		return pki.Subject(r.TLS)
 	}
+	return cmp.Or(nameIn(r, api.ActorHeader), "local")
+}
+
+// issuer returns who issued the session of the panel user for whom a watcher relays the request, or "".
+func issuer(r *http.Request) string {
+	if !isFromPanel(r) {
+		return ""
+	}
+	return nameIn(r, api.IssuerHeader)
+}
+
+// nameIn returns the name in a header, without control characters and cut to 128 bytes.
+func nameIn(r *http.Request, header string) string {
 	name := strings.Map(func(c rune) rune {
 		if c < ' ' || c == 0x7f {
 			return -1
 		}
 		return c
-	}, r.Header.Get(api.ActorHeader))
+	}, r.Header.Get(header))
 	if len(name) > 128 {
 		name = strings.ToValidUTF8(name[:128], "")
-	}
-	if name == "" {
-		return "local"
 	}
 	return name
 }

@@ -29,7 +29,7 @@ type call struct {
 // caller returns who sent the request.
 func (c *call) caller() control.Caller {
 	identity := pki.Identify(c.request.TLS)
-	return control.Caller{Actor: c.actor, Via: c.via, Guard: identity.Role == pki.RoleGuard, Identity: identity}
+	return control.Caller{Actor: c.actor, Via: c.via, IssuedBy: issuer(c.request), Guard: identity.Role == pki.RoleGuard, Identity: identity}
 }
 
 // product returns the product name in the request's path.

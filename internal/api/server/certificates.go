@@ -25,7 +25,8 @@ type Certificates struct {
 // seenCertificate is a certificate and the time of the last connection that presented it.
 type seenCertificate struct {
 	api.Certificate
-	at time.Time
+	identity pki.Identity
+	at       time.Time
 }
 
 // inUseFor is how long a certificate counts as in use after a connection last presented it.
@@ -45,17 +46,17 @@ const expiryWarning = 30 * 24 * time.Hour
 
 // Record records the certificate of the other end of a connection.
 func (c *Certificates) Record(state tls.ConnectionState, now time.Time) {
-	role := pki.Role(&state)
-	if c == nil || role == "" {
+	who := pki.Identify(&state)
+	if c == nil || who.Role == "" {
 		return
 	}
-	met := api.Certificate{Role: role, Name: state.PeerCertificates[0].Subject.CommonName, Expires: state.PeerCertificates[0].NotAfter}
+	met := api.Certificate{Role: who.Role, Name: who.Name, Expires: who.Expires}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.seen == nil || len(c.seen) >= maxCertificates {
 		c.seen = map[[2]string]seenCertificate{}
 	}
-	c.seen[[2]string{met.Role, met.Name}] = seenCertificate{met, now}
+	c.seen[[2]string{met.Role, met.Name}] = seenCertificate{met, who, now}
 }
 
 // connectedAtKey is the context key of the time at which a connection was accepted.
@@ -85,15 +86,30 @@ func (c *Certificates) closeOldConnection(w http.ResponseWriter, r *http.Request
 	}
 }
 
-// all returns the certificates in use, sorted by expiry.
-func (c *Certificates) all(now time.Time) []api.Certificate {
+// identities returns the latest certificate of each owner that was recorded.
+func (c *Certificates) identities() []pki.Identity {
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var out []pki.Identity
+	for _, met := range c.seen {
+		out = append(out, met.identity)
+	}
+	return out
+}
+
+// certificatesInUse returns the certificates in use that are not revoked, sorted by expiry.
+func (h *handler) certificatesInUse(now time.Time) []api.Certificate {
+	c := h.Certificates
 	if c == nil {
 		return nil
 	}
 	known := map[[2]string]api.Certificate{}
 	c.mu.Lock()
 	for key, met := range c.seen {
-		if met.inUse(now) {
+		if met.inUse(now) && !h.isRevoked(met.identity) {
 			known[key] = met.Certificate
 		}
 	}
@@ -108,9 +124,11 @@ func (c *Certificates) all(now time.Time) []api.Certificate {
 	})
 }
 
-// expiring returns the certificates that have expired or expire within a month.
-func (c *Certificates) expiring(now time.Time) []api.Certificate {
-	all := c.all(now)
+// expiring returns the certificates that have expired or expire within a month. A bound caller learns only of its own.
+func (h *handler) expiring(caller pki.Identity, now time.Time) []api.Certificate {
+	all := slices.DeleteFunc(h.certificatesInUse(now), func(one api.Certificate) bool {
+		return len(caller.Products) > 0 && (one.Role != caller.Role || one.Name != caller.Name)
+	})
 	n, _ := slices.BinarySearchFunc(all, now.Add(expiryWarning), func(one api.Certificate, end time.Time) int {
 		return one.Expires.Compare(end)
 	})

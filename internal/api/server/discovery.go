@@ -42,7 +42,7 @@ func (h *handler) discover(ctx context.Context, c *call) (any, error) {
 		wanted.Products = []string{product}
 	}
 	out := []api.Targets{}
-	for _, p := range h.Control.Status(ctx, wanted).Products {
+	for _, p := range h.Control.StatusFor(ctx, c.caller(), wanted).Products {
 		for _, s := range p.Servers {
 			out = append(out, serverTargets(p.Name, s, port))
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
 )
 
 // Journal gives read access to the state that the watchers replicate by Raft.
@@ -38,6 +39,8 @@ type planPosition struct {
 type eventCursor struct {
 	position uint64
 	sent     map[string]planPosition
+	// sees reports whether the client may hear of a product.
+	sees func(product string) bool
 }
 
 // next returns the history entries and the progress of open plans that the client has not received yet, and marks them as received.
@@ -47,7 +50,7 @@ func (f *eventCursor) next(state *journal.State) []api.Event {
 		out = append(out, api.Event{Missed: true})
 	}
 	for i, entry := range state.History {
-		if entry.ID <= f.position {
+		if entry.ID <= f.position || !f.sees(entry.Product) {
 			continue
 		}
 		e := api.Event{Entry: &entry}
@@ -61,7 +64,7 @@ func (f *eventCursor) next(state *journal.State) []api.Event {
 	}
 	for _, name := range state.Names() {
 		open := state.Products[name].Open
-		if open == nil {
+		if open == nil || !f.sees(name) {
 			delete(f.sent, name)
 			continue
 		}
@@ -76,7 +79,7 @@ func (f *eventCursor) next(state *journal.State) []api.Event {
 // events streams this watcher's history and the progress of open plans as server-sent events.
 func (h *handler) events(w http.ResponseWriter, r *http.Request) {
 	state := h.Journal.State()
-	feed := &eventCursor{sent: map[string]planPosition{}}
+	feed := &eventCursor{sent: map[string]planPosition{}, sees: pki.Identify(r.TLS).Covers}
 	if n := len(state.History); n > 0 {
 		feed.position = state.History[n-1].ID // from now on
 	}

@@ -20,12 +20,12 @@ func (h *handler) reportFollower(_ context.Context, c *call) (any, error) {
 	if err := c.decodeUpTo(&ask, maxReport); err != nil {
 		return nil, err
 	}
-	return api.Ack{OK: true}, h.Control.WebServers.Report(followerID(c.request, ask.ID), ask, h.Now())
+	return api.Ack{OK: true}, h.Control.ReportFollower(c.caller(), followerID(c.request, ask.ID), ask)
 }
 
 func (h *handler) followers(_ context.Context, c *call) (any, error) {
 	query := c.request.URL.Query()
-	return h.Control.WebServers.List(query.Get("product"), query.Get("brief") == "1", h.Now()), nil
+	return h.Control.FollowersFor(c.caller(), query.Get("product"), query.Get("brief") == "1"), nil
 }
 
 // trackFollowers wraps the handler that serves the published config. It records which version each polling web server has.
@@ -33,7 +33,7 @@ func (h *handler) trackFollowers(feed http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
 		has, err := strconv.ParseUint(query.Get("after"), 10, 64)
-		if err == nil && query.Has("wait") { // a request without wait is not from a follower
+		if err == nil && query.Has("wait") && pki.Role(r.TLS) != pki.RoleViewer { // a request without wait is not from a follower
 			h.Control.WebServers.RecordPoll(followerID(r, r.Header.Get(wire.IDHeader)), query["product"], has, h.Now())
 		}
 		feed.ServeHTTP(w, r)

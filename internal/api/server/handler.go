@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/metrics"
+	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/watcher/views"
 )
@@ -39,7 +40,7 @@ type Config struct {
 	Certificates *Certificates
 	// Notifier sends notifications.
 	Notifier Notifier
-	// Peers is the client that relays health checks to the leader. Without it only the leader answers them.
+	// Peers is the client that relays health checks and refusals to the leader. Without it only the leader handles them.
 	Peers *http.Client
 }
 
@@ -66,6 +67,7 @@ type handler struct {
 	Config
 	// sentViews remembers what was sent to each other watcher, so that the next answer has only the changes.
 	sentViews views.Told
+	reported  lastReports
 }
 
 // NewHandler returns the API's handler. With TLS, the client certificate's role decides access. Without, loopback callers have full access.
@@ -86,9 +88,10 @@ func NewHandler(o Config) Handler {
 	}
 	// For readers, so that no scraper holds a certificate that may change anything.
 	raw("GET /metrics", readers, metrics.NewHandler(metrics.Sources{Status: o.Control.Status, Journal: o.Journal.State,
-		Certificates: o.Certificates.all, Notifier: o.Notifier, Now: o.Now}))
-	raw("GET /v1/openapi.json", people, http.HandlerFunc(serveOpenAPI))
-	raw("GET /v1/events", people, http.HandlerFunc(h.events))
+		Certificates: h.certificatesInUse, Notifier: o.Notifier, Now: o.Now,
+		Products: func(r *http.Request) []string { return pki.Identify(r.TLS).Products }}))
+	raw("GET /v1/openapi.json", viewers, http.HandlerFunc(serveOpenAPI))
+	raw("GET /v1/events", viewers, http.HandlerFunc(h.events))
 	raw("GET /livez", anybody, http.HandlerFunc(serveLivez))
 	raw("GET /readyz", anybody, http.HandlerFunc(h.serveReadyz))
 	if o.Feed != nil {
@@ -130,6 +133,9 @@ func (h *handler) serveWithoutAuth(r route) http.Handler {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(r.timeout + shortTimeout))
 		c := &call{request: req, writer: w, actor: actor(req), via: via(req)}
 		body, err := r.handle(ctx, c)
+		if wasRevoked(ctx) && (!isMutating(req.Method) || r.pattern == waitGuard) {
+			return // serveUntilRevoked answers a long poll; a change keeps its own outcome
+		}
 		if isMutating(req.Method) && (!slices.Contains(unloggedRoutes, r.pattern) || err != nil) {
 			h.audit(c, err)
 		}

@@ -9,8 +9,8 @@ import (
 )
 
 // health returns the part of the status that monitoring needs. A read-only certificate is enough to call it.
-func (h *handler) health(ctx context.Context, _ *call) (any, error) {
-	return monitoringView(h.Control.Status(ctx, api.Filter{})), nil
+func (h *handler) health(ctx context.Context, c *call) (any, error) {
+	return monitoringView(h.Control.StatusFor(ctx, c.caller(), api.Filter{})), nil
 }
 
 // monitoringView returns only the status fields that monitoring may see. It is an allowlist, so new fields stay hidden.

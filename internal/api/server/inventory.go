@@ -9,8 +9,8 @@ import (
 // maxInventory limits a request to change the inventory, in bytes. It fits the old and the new inventory of tens of thousands of chains.
 const maxInventory = 32 << 20
 
-func (h *handler) readInventory(_ context.Context, _ *call) (any, error) {
-	return h.Control.Inventory(), nil
+func (h *handler) readInventory(_ context.Context, c *call) (any, error) {
+	return h.Control.Inventory(c.caller()), nil
 }
 
 func (h *handler) changeInventory(ctx context.Context, c *call) (any, error) {

@@ -44,8 +44,8 @@ func (h *handler) cancelSwitchover(ctx context.Context, c *call) (any, error) {
 	return api.Ack{OK: true}, h.Control.CancelSwitchover(ctx, c.caller(), c.product())
 }
 
-func (h *handler) readBrake(context.Context, *call) (any, error) {
-	return h.Control.Brake(), nil
+func (h *handler) readBrake(_ context.Context, c *call) (any, error) {
+	return h.Control.BrakeFor(c.caller()), nil
 }
 
 func (h *handler) setBrake(ctx context.Context, c *call, ask api.BrakeRequest) (any, error) {
@@ -73,8 +73,8 @@ func (h *handler) cancelVerify(_ context.Context, c *call) (any, error) {
 }
 
 // sessions lists the login sessions of the control panel.
-func (h *handler) sessions(_ context.Context, _ *call) (any, error) {
-	return h.Control.Sessions(), nil
+func (h *handler) sessions(_ context.Context, c *call) (any, error) {
+	return h.Control.Sessions(c.caller()), nil
 }
 
 func (h *handler) endSession(ctx context.Context, c *call) (any, error) {

@@ -14,8 +14,8 @@ func (h *handler) status(ctx context.Context, c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	status := h.Control.Status(ctx, wanted)
-	status.Expiring = h.Certificates.expiring(h.Now())
+	status := h.Control.StatusFor(ctx, c.caller(), wanted)
+	status.Expiring = h.expiring(c.caller().Identity, h.Now())
 	return status, nil
 }
 
@@ -41,7 +41,7 @@ func (h *handler) history(_ context.Context, c *call) (any, error) {
 			return nil, api.BadRequestf("n: %q is not a number from 1", text)
 		}
 	}
-	return h.Control.History(query.Get("product"), n)
+	return h.Control.History(c.caller(), query.Get("product"), n)
 }
 
 // plan returns a plan's state. If the query parameter "wait" gives a duration, it first waits up to that long for the plan to end.
@@ -56,5 +56,5 @@ func (h *handler) plan(ctx context.Context, c *call) (any, error) {
 			return nil, api.BadRequestf("wait: %q is not a duration such as 30s", text)
 		}
 	}
-	return h.Control.Plan(ctx, id, min(wait, publish.MaxWait))
+	return h.Control.Plan(ctx, c.caller(), id, min(wait, publish.MaxWait))
 }

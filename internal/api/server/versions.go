@@ -53,5 +53,5 @@ func (h *handler) version(ctx context.Context, c *call) (any, error) {
 	case err != nil:
 		return nil, control.InternalError(err)
 	}
-	return api.ConfigVersion{Document: *head.Document, SignedBy: head.KeyID}, nil
+	return api.ConfigVersion{Document: *head.Only(c.caller().Identity.Products).Document, SignedBy: head.KeyID}, nil
 }

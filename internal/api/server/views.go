@@ -35,9 +35,10 @@ const (
 
 // The headers of the answer.
 const (
-	answerHeader = "Failoverd-Answer"     // views.Reply.ID
-	passedHeader = "Failoverd-Passed"     // views.Reply.Passed
-	marksHeader  = "Failoverd-More-Marks" // 1: see ReadsMoreMarks
+	answerHeader      = "Failoverd-Answer"      // views.Reply.ID
+	passedHeader      = "Failoverd-Passed"      // views.Reply.Passed
+	marksHeader       = "Failoverd-More-Marks"  // 1: see ReadsMoreMarks
+	revocationsHeader = "Failoverd-Revocations" // 1: see ObeysRevocations
 )
 
 // views returns this watcher's own probe results for the products in the query, or for all products.
@@ -45,6 +46,7 @@ func (h *handler) views(ctx context.Context, c *call) (any, error) {
 	// A query that names products must stay cheap however many exist, because a failover waits for it.
 	query, header := c.request.URL.Query(), c.writer.Header()
 	header.Set(marksHeader, "1")
+	header.Set(revocationsHeader, "1")
 	names, named := query[viewsProduct]
 	if !named {
 		names = h.Journal.State().Names()
@@ -120,3 +122,6 @@ func ViewsReply(header http.Header, body []byte) views.Reply {
 
 // ReadsMoreMarks reports whether the watcher that sent header can read a journal entry with the committed GTID sets of several masters.
 func ReadsMoreMarks(header http.Header) bool { return header.Get(marksHeader) == "1" }
+
+// ObeysRevocations reports whether the watcher that sent header refuses the certificates that the journal has revoked.
+func ObeysRevocations(header http.Header) bool { return header.Get(revocationsHeader) == "1" }

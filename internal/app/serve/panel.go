@@ -9,11 +9,10 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel"
 	"github.com/failoverd/failoverd/internal/panel/login"
-	"github.com/failoverd/failoverd/internal/watcher"
 )
 
 // newPanel returns the HTTP handler of the web control panel, with login. The panel calls this watcher's API, and falls back to the others.
-func newPanel(cfg config.Config, p *Service, w *watcher.Watcher) (http.Handler, error) {
+func newPanel(cfg config.Config, p *Service, sessions func() []journal.Session) (http.Handler, error) {
 	endpoints := []string{cfg.API.Advertise}
 	for _, other := range cfg.Watchers {
 		if other.API != cfg.API.Advertise {
@@ -30,7 +29,7 @@ func newPanel(cfg config.Config, p *Service, w *watcher.Watcher) (http.Handler, 
 		return nil, err
 	}
 	return login.New(panel.New(panel.Config{Client: client, Logger: log}),
-		login.Options{Sessions: w.Sessions, Watchers: client, Provider: provider, Logger: log}), nil
+		login.Options{Sessions: sessions, Watchers: client, Provider: provider, Logger: log}), nil
 }
 
 // newOIDCProvider returns the panel's OpenID Connect provider, or nil if none is configured.

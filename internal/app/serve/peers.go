@@ -27,13 +27,15 @@ type peers struct {
 	client *http.Client
 	node   *cluster.Node
 	own    func(product, server string) *topology.Facts // this watcher's own facts of a server
+	check  func(*tls.ConnectionState) error             // refuses a revoked certificate
 
-	mu        sync.Mutex
-	answers   map[string]views.Answer // the latest with all views, by watcher
-	moreMarks sync.Map                // by watcher: whether it supports batched high-water marks
+	mu          sync.Mutex
+	answers     map[string]views.Answer // the latest with all views, by watcher
+	moreMarks   sync.Map                // by watcher: whether it supports batched high-water marks
+	revocations sync.Map                // by watcher: whether it obeys revocations
 }
 
-// newPeers returns a client for the other watchers. The caller must set its fields node and own before using it.
+// newPeers returns a client for the other watchers. The caller must set its fields node, own and check before using it.
 func newPeers(cfg config.Config, clientTLS *tls.Config) *peers {
 	return &peers{cfg: cfg, answers: map[string]views.Answer{}, client: &http.Client{Transport: &http.Transport{
 		TLSClientConfig:     pki.RequireRole(clientTLS, pki.RoleWatcher),
@@ -145,6 +147,10 @@ func (p *peers) fetchViews(ctx context.Context, id string, products []string, lo
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("watcher %s answered %s", id, response.Status)
 	}
+	if err := p.check(response.TLS); err != nil { // on a connection from before the revocation
+		return nil, fmt.Errorf("watcher %s: %w", id, err)
+	}
+	p.revocations.Store(id, server.ObeysRevocations(response.Header))
 	p.moreMarks.Store(id, server.ReadsMoreMarks(response.Header))
 	seen, next, err := last.Read(server.ViewsReply(response.Header, body.Bytes()), p.own)
 	if len(products) == 0 {

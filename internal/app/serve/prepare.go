@@ -22,6 +22,7 @@ type Service struct {
 	cfg                  config.Config
 	log                  hclog.Logger
 	serverTLS, clientTLS *tls.Config
+	authorities          []string // the key IDs of the CAs in serverTLS
 	key                  publish.PrivateKey
 	trust                publish.Trust
 	stores               configStores
@@ -37,6 +38,9 @@ func Prepare(ctx context.Context, cfg config.Config) (*Service, error) {
 		return nil, err
 	}
 	if p.serverTLS, p.clientTLS, err = pki.LoadTLS(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key); err != nil {
+		return nil, err
+	}
+	if p.authorities, err = pki.Authorities(cfg.TLS.CA); err != nil {
 		return nil, err
 	}
 	if err := p.readKeys(cfg.Signing); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/cluster"
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/publish"
@@ -38,9 +39,10 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	certificates := &server.Certificates{Own: []string{cfg.TLS.CA, cfg.TLS.Cert}}
+	var checkRevoked func(*tls.ConnectionState) error // set before the first connection
 	p.clientTLS.VerifyConnection = func(other tls.ConnectionState) error {
 		certificates.Record(other, time.Now())
-		return nil
+		return checkRevoked(&other)
 	}
 	peers := newPeers(cfg, p.clientTLS)
 	hooks, verifier := newHooks(cfg, p.log), newVerifier(p)
@@ -71,14 +73,15 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		Shelves: p.stores.productFiles(p.key, p.trust),
 		Before:  hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves},
 	})
-	peers.own = w.Facts
+	checkRevoked = refuseRevoked(w)
+	peers.own, peers.check = w.Facts, checkRevoked
 	w.Feed().SignWith(p.key)
 	hooks.Journal, notifier.Journal, verifier.Watcher = w, w, w
 	dog := newWatchdog(p.log, w.Stalled)
 	node, err := cluster.Open(cluster.Config{
 		ID: cfg.ID, Bind: cfg.Raft.Bind, Advertise: cfg.Raft.Advertise, Dir: cfg.Data,
 		ServerTLS: p.serverTLS, ClientTLS: p.clientTLS, Bootstrap: bootstrap, Peers: initialPeers(cfg), Logger: p.log,
-		OnStuck: dog.forceExit,
+		OnStuck: dog.forceExit, Check: checkRevoked,
 	}, w.Machine())
 	if err != nil {
 		return err
@@ -90,13 +93,13 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	defer unwatch()
 	go dog.run(watched)
 	defer dog.limitShutdown(ctx)()
-	pages, err := newPanel(cfg, p, w)
+	pages, err := newPanel(cfg, p, func() []journal.Session { return requests.LiveSessions() })
 	if err != nil {
 		return errors.Join(err, node.Close())
 	}
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, parts: p}
 	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
-		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable})
+		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable, Members: b, Authorities: p.authorities})
 	w.SetAgents(requests.Guards, requests.DumpServices)
 	handler := server.NewHandler(server.Config{Control: requests, Node: b, Journal: b, Members: b, Views: b, Archive: b, Now: time.Now,
 		Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates, Notifier: notifier, Peers: peers.client})

@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -105,6 +106,10 @@ func (s *Source) fetch(ctx context.Context, endpoint string, has *publish.Head, 
 		}
 		return body, nil
 	default:
+		var refusal struct{ Error, Help string } // as the watchers' API says why
+		if json.NewDecoder(io.LimitReader(response.Body, 4096)).Decode(&refusal) == nil && refusal.Error != "" {
+			return nil, fmt.Errorf("answered %s: %s", response.Status, strings.TrimSuffix(refusal.Error+"; "+refusal.Help, "; "))
+		}
 		return nil, errors.New("answered " + response.Status)
 	}
 }

@@ -16,13 +16,15 @@ type Alone struct {
 	state *journal.State
 }
 
-// NewAlone returns Alone with one link for its owner, and the path of that link.
-func NewAlone(owner string) (a *Alone, path string) {
+// Forever is the length of a session that lasts as long as the process.
+const Forever = 365 * 24 * time.Hour
+
+// NewAlone returns Alone with one link that opens the session for so long, and the path of that link.
+func NewAlone(session journal.Session, lasts time.Duration) (a *Alone, path string) {
 	a = &Alone{state: journal.New()}
-	secret, now := rand.Text(), time.Now()
-	const long = 365 * 24 * time.Hour // the process ends before
-	link := journal.Link{Hash: api.HashSecret(secret), Until: now.Add(long), For: long,
-		Session: journal.Session{Name: owner, Role: journal.Admin, Way: "link"}}
+	secret := rand.Text()
+	session.Way, session.Issuer = journal.WayLink, nil // the watchers check the certificate at each request
+	link := journal.Link{Hash: api.HashSecret(secret), Until: time.Now().Add(Forever), For: lasts, Session: session}
 	if err := a.do(journal.SessionChange{Link: &link}); err != nil {
 		panic(err) // a link is always taken
 	}

@@ -94,7 +94,7 @@ func guarded(next http.Handler) http.Handler {
 func (h *handler) ask(w http.ResponseWriter, r *http.Request) {
 	person, known := h.recognize(r)
 	if known {
-		ctx, done := context.WithCancel(With(r.Context(), person))
+		ctx, done := context.WithCancel(With(api.WithIssuer(r.Context(), person.IssuedBy), person))
 		defer done()
 		go h.endWith(ctx, done, r)
 		h.next.ServeHTTP(w, r.WithContext(ctx))
@@ -136,8 +136,11 @@ func (h *handler) endWith(ctx context.Context, end context.CancelFunc, r *http.R
 
 // recognize returns the person behind a request.
 func (h *handler) recognize(r *http.Request) (Person, bool) {
-	if role := pki.Role(r.TLS); role == pki.RoleOperator || role == pki.RoleWatcher {
-		return Person{Name: pki.Subject(r.TLS), Role: journal.Admin, Way: "certificate"}, true
+	switch who := pki.Identify(r.TLS); who.Role { // the watcher's API has refused a revoked certificate before
+	case pki.RoleOperator, pki.RoleWatcher:
+		return Person{Name: who.Name, Role: journal.Admin, Products: who.Products, Way: "certificate"}, true
+	case pki.RoleViewer:
+		return Person{Name: who.Name, Role: journal.Viewer, Products: who.Products, Way: "certificate"}, true
 	}
 	cookie, err := r.Cookie(cookieName(r))
 	if err != nil {
@@ -146,7 +149,11 @@ func (h *handler) recognize(r *http.Request) (Person, bool) {
 	hash := api.HashSecret(cookie.Value)
 	for _, s := range h.Sessions() {
 		if s.Hash == hash && h.Now().Before(s.Until) {
-			return Person{Name: s.Name, Role: s.Role, Products: s.Products, Way: s.Way, Session: s.ID()}, true
+			person := Person{Name: s.Name, Role: s.Role, Products: s.Products, Way: s.Way, Session: s.ID()}
+			if s.IssuedBy() != s.Name {
+				person.IssuedBy = s.IssuedBy()
+			}
+			return person, true
 		}
 	}
 	return Person{}, false
@@ -192,14 +199,14 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, ask api.SessionRe
 	switch {
 	case errors.As(err, &wire) && wire.Code == api.Stale:
 		h.failed.add(r.RemoteAddr, h.Now())
-		h.refuse(w, r, http.StatusForbidden, "This link was used already, or is older than ten minutes.", err)
+		h.refuse(w, r, http.StatusForbidden, "This link was used already, is older than ten minutes, or was revoked.", err)
 		return
 	case err != nil:
 		h.refuse(w, r, http.StatusServiceUnavailable, "No watcher leads at the moment, so nobody can log in. Try again in a few seconds.", err)
 		return
 	}
 	h.Logger.Info("panel session opened", "person", session.Name, "role", session.Role, "way", session.Way, "session", session.ID,
-		"from", r.RemoteAddr)
+		"issuer", session.IssuedBy, "from", r.RemoteAddr)
 	h.await(r.Context(), ask.Session.Hash)
 	setCookie(w, r, secret, session.Until)
 	http.Redirect(w, r, next, http.StatusSeeOther)

@@ -9,15 +9,17 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// Here serves a panel on a loopback address of this machine until the context ends. The URL opens it once, for its
-// owner. wait returns when it has ended.
-func Here(ctx context.Context, addr, owner string, pages http.Handler) (url string, wait func() error, err error) {
+// Here serves a panel on a loopback address of this machine until the context ends. The URL opens the session once, for
+// as long as lasts says. wait returns when it has ended.
+func Here(ctx context.Context, addr string, session journal.Session, lasts time.Duration,
+	pages http.Handler) (url string, wait func() error, err error) {
 	if !api.IsLoopback(addr) {
 		return "", nil, fmt.Errorf("the panel would listen on %s in plain text: use a loopback address", addr)
 	}
-	sessions, path := NewAlone(owner)
+	sessions, path := NewAlone(session, lasts)
 	server := &http.Server{Handler: localOnly(New(pages, Options{Sessions: sessions.Sessions, Watchers: sessions})),
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second, WriteTimeout: 15 * time.Second, IdleTimeout: 90 * time.Second}
 	listener, err := net.Listen("tcp", addr)

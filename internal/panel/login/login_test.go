@@ -46,7 +46,7 @@ func read(t *testing.T, response *http.Response) (int, string) {
 
 func openPanel(t *testing.T) (sessions *login.Alone, link string, newBrowser func() browser) {
 	t.Helper()
-	sessions, link = login.NewAlone("Ada <ops>")
+	sessions, link = login.NewAlone(journal.Session{Name: "Ada <ops>", Role: journal.Admin}, login.Forever)
 	pages := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p := login.PersonOf(r.Context())
 		if r.URL.Path == "/live/" { // as a page that is open

@@ -5,8 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -24,7 +24,7 @@ type Provider struct {
 	ClientID, ClientSecret string
 	// Scopes are asked for in addition to openid, profile and email.
 	Scopes []string
-	// Claim is the member of the token that Grants are about, such as groups.
+	// Claim is the member of the token that Grants are about, such as groups or realm_access.roles.
 	Claim  string
 	Grants []Grant
 	// For is how long a session lasts.
@@ -112,7 +112,7 @@ func (h *handler) welcome(w http.ResponseWriter, r *http.Request) {
 		h.failed.add(r.RemoteAddr, h.Now())
 		why := "The login did not succeed. Try it again."
 		if not, ok := errors.AsType[notAllowed](err); ok {
-			why = not.Error()
+			why = not.message()
 		}
 		h.refuse(w, r, http.StatusForbidden, why, err)
 		return
@@ -120,14 +120,6 @@ func (h *handler) welcome(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, &http.Cookie{Name: errandCookie(r), Path: "/", MaxAge: -1, HttpOnly: true, Secure: r.TLS != nil,
 		SameSite: http.SameSiteLaxMode})
 	h.open(w, r, api.SessionRequest{Session: session}, "/")
-}
-
-// notAllowed says to a person who was recognized that no grant is for them.
-type notAllowed struct{ name string }
-
-func (n notAllowed) Error() string {
-	return n.name + " may not use this panel: none of your groups has a role in it. The watchers' configuration says which do " +
-		"(panel.oidc.grants)."
 }
 
 func (h *handler) recognized(ctx context.Context, r *http.Request) (journal.Session, error) {
@@ -159,37 +151,34 @@ func (h *handler) recognized(ctx context.Context, r *http.Request) (journal.Sess
 	if id.Nonce != nonce {
 		return journal.Session{}, errors.New("the token is for another login")
 	}
-	claims := map[string]any{}
-	if err := id.Claims(&claims); err != nil {
+	said := claims{}
+	if err := id.Claims(&said); err != nil {
 		return journal.Session{}, err
 	}
-	return h.Provider.sessionOf(id.Subject, claims, h.Now())
+	var unasked error
+	if _, verifies := said.verified(h.Provider.Claim); len(said.values(h.Provider.Claim)) == 0 || h.Provider.Claim == "email" && !verifies {
+		unasked = addUserInfo(ctx, found, token, id.Subject, said)
+	}
+	session, err := h.Provider.sessionOf(id.Subject, said, h.Now())
+	if err != nil {
+		return session, errors.Join(err, unasked)
+	}
+	return session, nil
 }
 
-// sessionOf is the session that the claims of a person give: the first grant that fits counts.
-func (p *Provider) sessionOf(subject string, claims map[string]any, now time.Time) (journal.Session, error) {
-	name := subject
-	for _, claim := range []string{"email", "preferred_username", "name"} {
-		if text, _ := claims[claim].(string); text != "" {
-			name = text
-			break
-		}
+// addUserInfo adds the claims that the provider tells only at its UserInfo endpoint, as Okta may do with groups.
+func addUserInfo(ctx context.Context, found *oidc.Provider, token *oauth2.Token, subject string, said claims) error {
+	info, err := found.UserInfo(ctx, oauth2.StaticTokenSource(token))
+	if err != nil {
+		return fmt.Errorf("UserInfo: %w", err)
 	}
-	var values []string
-	switch claim := claims[p.Claim].(type) {
-	case string:
-		values = append(values, claim)
-	case []any:
-		for _, value := range claim {
-			if text, ok := value.(string); ok {
-				values = append(values, text)
-			}
-		}
+	if info.Subject != subject {
+		return errors.New("UserInfo is about another person than the token")
 	}
-	for _, g := range p.Grants {
-		if slices.Contains(values, g.Value) {
-			return journal.Session{Name: name, Role: g.Role, Products: g.Products, Way: "oidc", Until: now.Add(p.For)}, nil
-		}
+	more := claims{}
+	if err := info.Claims(&more); err != nil {
+		return fmt.Errorf("UserInfo: %w", err)
 	}
-	return journal.Session{}, notAllowed{name}
+	maps.Copy(said, more)
+	return nil
 }

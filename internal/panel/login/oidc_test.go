@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,6 +25,9 @@ import (
 type company struct {
 	*httptest.Server
 	claims map[string]any
+	// info is the answer of UserInfo, and claim what the panel's grants are about.
+	info  map[string]any
+	claim string
 	// nonce is what the token says, as asked for unless a test changes it.
 	nonce, asked string
 }
@@ -34,7 +38,7 @@ func newCompany(t *testing.T) *company {
 	require.NoError(t, err)
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: jose.JSONWebKey{Key: key, KeyID: "k"}}, nil)
 	require.NoError(t, err)
-	c := &company{claims: map[string]any{"email": "ada@example.com", "groups": []string{"dev", "dba"}}}
+	c := &company{claim: "groups", claims: map[string]any{"email": "ada@example.com", "groups": []string{"dev", "dba"}}}
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, body any) {
 		w.Header().Set("Content-Type", "application/json")
@@ -42,9 +46,11 @@ func newCompany(t *testing.T) *company {
 	}
 	mux.HandleFunc("GET /.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, map[string]any{"issuer": c.URL, "authorization_endpoint": c.URL + "/authorize", "token_endpoint": c.URL + "/token",
+			"userinfo_endpoint":                     c.URL + "/userinfo",
 			"jwks_uri":                              c.URL + "/keys",
 			"id_token_signing_alg_values_supported": []string{"ES256"}})
 	})
+	mux.HandleFunc("GET /userinfo", func(w http.ResponseWriter, _ *http.Request) { answer(w, c.info) })
 	mux.HandleFunc("GET /keys", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public(), KeyID: "k", Algorithm: "ES256", Use: "sig"}}})
 	})
@@ -73,8 +79,8 @@ func newCompany(t *testing.T) *company {
 // throughCompany is a panel to which people come over the login service.
 func throughCompany(t *testing.T, c *company) (*login.Alone, browser) {
 	t.Helper()
-	sessions, _ := login.NewAlone("x")
-	provider := &login.Provider{Issuer: c.URL, Label: "Example login", ClientID: "failoverd", ClientSecret: "s", Claim: "groups",
+	sessions, _ := login.NewAlone(journal.Session{}, login.Forever)
+	provider := &login.Provider{Issuer: c.URL, Label: "Example login", ClientID: "failoverd", ClientSecret: "s", Claim: c.claim,
 		For:    time.Hour,
 		Grants: []login.Grant{{Value: "dba", Role: journal.Operator, Products: []string{"shop"}}, {Value: "dev", Role: journal.Viewer}}}
 	pages := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -124,4 +130,35 @@ func TestACompanyThatIsAwayIsNamed(t *testing.T) {
 	status, text := ada.get("/login/provider")
 	assert.Equal(t, http.StatusBadGateway, status)
 	assert.Contains(t, text, "A link works without it")
+}
+
+func TestTheClaimsOfEachProvider(t *testing.T) {
+	type m = map[string]any
+	const welcome = "u1 operator"
+	for name, c := range map[string]struct {
+		claim       string
+		token, info m
+		want        string
+	}{
+		"groups only at UserInfo":    {"groups", m{}, m{"sub": "u1", "groups": []string{"dba"}}, welcome},
+		"UserInfo of another person": {"groups", m{}, m{"sub": "u2", "groups": []string{"dba"}}, "sent no claim"},
+		"too many groups": {"groups", m{"_claim_names": m{"groups": "src1"}, "_claim_sources": m{"src1": m{"endpoint": "x"}}},
+			m{"sub": "u1"}, "too many values"},
+		"nested roles":                {"realm_access.roles", m{"realm_access": m{"roles": []string{"dba"}}}, nil, welcome},
+		"a name with dots":            {"https://example.com/roles", m{"https://example.com/roles": "dba"}, nil, welcome},
+		"a group's path":              {"groups", m{"groups": []string{"/dba"}}, nil, "no value of your claim"},
+		"a verified address":          {"email", m{"email": "dba", "email_verified": true}, nil, "dba operator"},
+		"verified, as a text":         {"email", m{"email": "dba", "email_verified": "true"}, nil, "dba operator"},
+		"unverified at UserInfo":      {"email", m{"email": "dba"}, m{"sub": "u1", "email": "dba", "email_verified": false}, "has not verified"},
+		"an unverified address":       {"email", m{"email": "dba", "email_verified": false}, nil, "has not verified"},
+		"nothing said of the address": {"email", m{"email": "dba"}, m{"sub": "u1"}, "dba operator"},
+		"unverified, and so no name":  {"groups", m{"groups": "dba", "email": "ceo", "email_verified": false}, nil, welcome},
+	} {
+		company := newCompany(t)
+		company.claim, company.claims, company.info = c.claim, c.token, c.info
+		sessions, person := throughCompany(t, company)
+		_, text := person.get("/login/provider")
+		assert.Contains(t, text, c.want, name)
+		assert.Equal(t, strings.HasSuffix(c.want, " operator"), len(sessions.Sessions()) == 1, name)
+	}
 }

@@ -17,6 +17,8 @@ type Person struct {
 	Products []string
 	// Way is how the person was recognized, and Session the ID of the session; empty with a certificate.
 	Way, Session string
+	// IssuedBy is who issued the session, if that is somebody else.
+	IssuedBy string
 }
 
 // Sees says whether the person may look at a product.

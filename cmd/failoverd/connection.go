@@ -1,0 +1,87 @@
+package main
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+// connection is how to reach the watchers.
+type connection struct {
+	endpoints     []string
+	ca, cert, key string
+}
+
+// findConnection takes each value from its flag, else from its variable, else from the client file.
+func (c *cli) findConnection() (connection, error) {
+	with := c.connection.or(connection{ca: c.env("FAILOVERD_CA"), cert: c.env("FAILOVERD_CERT"), key: c.env("FAILOVERD_KEY"),
+		endpoints: splitEndpoints(c.env("FAILOVERD_ENDPOINTS"))})
+	if path := config.FindClient(c.env, c.systemClient); path != "" && !with.isComplete() {
+		file, err := config.LoadClient(path)
+		switch {
+		case err == nil:
+			with = with.or(connection{file.Endpoints, file.CA, file.Cert, file.Key})
+		case errors.Is(err, fs.ErrPermission) && path == c.systemClient && with.hasCertificate():
+			// This user has a certificate, and the file is root's.
+		default:
+			return connection{}, unreadable(err)
+		}
+	}
+	return with.or(connection{endpoints: []string{api.DefaultListen}}), nil
+}
+
+func splitEndpoints(list string) []string {
+	var endpoints []string
+	for endpoint := range strings.SplitSeq(list, ",") {
+		if endpoint = strings.TrimSpace(endpoint); endpoint != "" {
+			endpoints = append(endpoints, endpoint)
+		}
+	}
+	return endpoints
+}
+
+// or returns c with the values of other in place of those that it lacks.
+func (c connection) or(other connection) connection {
+	if len(c.endpoints) == 0 {
+		c.endpoints = other.endpoints
+	}
+	return connection{c.endpoints, cmp.Or(c.ca, other.ca), cmp.Or(c.cert, other.cert), cmp.Or(c.key, other.key)}
+}
+
+func (c connection) hasCertificate() bool { return c.ca != "" && c.cert != "" && c.key != "" }
+
+// isComplete reports whether there are endpoints, and a certificate if one of them may need it.
+func (c connection) isComplete() bool {
+	needsCertificate := slices.ContainsFunc(c.endpoints, func(e string) bool { return !strings.HasPrefix(e, "http://") })
+	return len(c.endpoints) > 0 && (c.hasCertificate() || !needsCertificate)
+}
+
+func (c connection) tls() (*tls.Config, error) {
+	switch {
+	case c.hasCertificate():
+		_, client, err := pki.LoadTLS(c.ca, c.cert, c.key)
+		if err != nil {
+			return nil, unreadable(err)
+		}
+		return client, nil
+	case c.ca == "" && c.cert == "" && c.key == "":
+		return nil, nil
+	}
+	return nil, usagef("--ca, --cert and --key (or FAILOVERD_CA, _CERT and _KEY, or ca, cert and key in client.yaml) go together")
+}
+
+// unreadable is the error of a file that the connection needs.
+func unreadable(err error) error {
+	e := &exitError{code: exitUsage, message: err.Error(), cause: err}
+	if errors.Is(err, fs.ErrPermission) {
+		e.hint = "run the command with sudo, or name a certificate of your own in ~/.config/failoverd/client.yaml"
+	}
+	return e
+}

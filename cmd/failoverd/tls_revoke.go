@@ -1,0 +1,164 @@
+package main
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+func (c *cli) tlsRevokeCommand() *cobra.Command {
+	var ask api.RevokeRequest
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "revoke [FILE]",
+		Short: "Take the access of a certificate back, with its panel sessions",
+		Long: `Every watcher refuses the certificate within seconds, also on open connections, and the panel
+sessions and links that it issued end. This cannot be undone, and a renewal does not help.
+
+With FILE it revokes the key of that certificate. With --role and --name it revokes every
+certificate that this owner has now; one that you make later, with a new key, works.`,
+		Example: `  failoverd tls revoke --role operator --name bob --reason "left the company"
+  failoverd tls revoke web1.crt`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, files []string) error {
+			if err := nameRevoked(&ask, files); err != nil {
+				return err
+			}
+			if err := c.mayAsk(yes || ask.DryRun, yesOrDryRun); err != nil {
+				return err
+			}
+			client, err := c.client()
+			if err != nil {
+				return err
+			}
+			return c.revoke(cmd.Context(), client, ask, yes)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&ask.Role, "role", "", "the owner's role: one of "+strings.Join(pki.Roles, ", "))
+	f.StringVar(&ask.Name, "name", "", "the owner's name")
+	f.StringVar(&ask.Product, "product", "", "only the owner's certificates that are bound to this `product`")
+	f.StringVar(&ask.Key, "key-id", "", "only the owner's key with this `ID`, which \"tls cert --replace\" prints")
+	f.StringVar(&ask.Reason, "reason", "", "why, for the history")
+	f.BoolVar(&ask.Own, "own", false, "also if it is the certificate that you use now")
+	f.BoolVar(&ask.DryRun, "dry-run", false, "only show what would be done")
+	yesFlag(cmd, &yes)
+	_ = cmd.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(pki.Roles, cobra.ShellCompDirectiveNoFileComp))
+	return c.remote(cmd)
+}
+
+// nameRevoked completes the request from the file, or checks that the flags name an owner.
+func nameRevoked(ask *api.RevokeRequest, files []string) error {
+	switch {
+	case len(files) == 0 && (ask.Role == "" || ask.Name == ""):
+		return usagef("give the certificate's file, or its owner with --role and --name")
+	case len(files) == 0:
+		return nil
+	case ask.Role+ask.Name+ask.Product+ask.Key != "":
+		return usagef("a file names the certificate: leave --role, --name, --product and --key-id out")
+	}
+	cert, err := pki.Inspect(files[0])
+	if err != nil {
+		return usageError(err)
+	}
+	if cert.Role == "" || cert.Role == pki.RoleIssuer {
+		return usagef("%s is the certificate of a CA, which cannot be revoked: replace the CA, as docs/access.md describes", files[0])
+	}
+	ask.Role, ask.Name, ask.Key = cert.Role, cert.Name, cert.Key
+	return nil
+}
+
+func (c *cli) revoke(ctx context.Context, client *api.Client, ask api.RevokeRequest, yes bool) error {
+	preview := ask
+	preview.DryRun = true
+	reply, err := client.Revoke(ctx, preview)
+	if err != nil {
+		return err
+	}
+	owner := journal.Revocation{Role: ask.Role, Name: ask.Name, Product: ask.Product}.Owner()
+	what := "every certificate that " + owner + " has now"
+	if ask.Key != "" {
+		what = "the key " + shortKey(ask.Key) + " of " + owner
+	}
+	if reply.Already {
+		c.printf("%s is revoked already\n", what)
+		return nil
+	}
+	c.sayRevocation(what, ask, reply)
+	if ask.DryRun {
+		return nil
+	}
+	if err := c.confirmUnless(ctx, yes, "Revoke it? This cannot be undone."); err != nil {
+		return err
+	}
+	if _, err := client.Revoke(ctx, ask); err != nil {
+		return err
+	}
+	c.println("revoked: the watchers refuse it from now on")
+	return nil
+}
+
+// sayRevocation prints what a revocation ends, and what it does not.
+func (c *cli) sayRevocation(what string, ask api.RevokeRequest, reply api.RevokeReply) {
+	c.sayf("", "This revokes %s.", what)
+	for _, s := range reply.Sessions {
+		c.printf("  ends the panel session %s of %s\n", s.ID, s.Name)
+	}
+	switch {
+	case ask.Key != "":
+		c.say("note: ", "other keys of this owner stay valid; --role and --name alone revoke them all")
+	case !reply.Seen && len(reply.Others) > 0:
+		c.sayf("note: ", "the leader has seen no such certificate since it started, so check the spelling; it has seen %s",
+			strings.Join(reply.Others, ", "))
+	case !reply.Seen:
+		c.say("note: ", "the leader has seen no such certificate since it started, so check the spelling and the role")
+	}
+	if ask.Role == pki.RoleWatcher {
+		c.say("note: ", "a watcher also holds MySQL passwords, the signing key and perhaps issuer.key; docs/access.md says how to replace them")
+	}
+}
+
+// shortKey returns enough of a key's ID for a person to tell it from others.
+func shortKey(id string) string { return id[:min(12, len(id))] }
+
+func (c *cli) tlsRevokedCommand() *cobra.Command {
+	var output format
+	cmd := &cobra.Command{
+		Use:   "revoked",
+		Short: "List the revoked certificates",
+		Args:  cobra.NoArgs,
+		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
+			all, err := client.Revocations(ctx)
+			switch {
+			case err != nil:
+				return err
+			case output != asTable:
+				return c.encode(output, all)
+			case len(all) == 0:
+				c.println("no certificate is revoked")
+				return nil
+			}
+			t := table{}
+			t.head("OWNER", "KEYS", "REVOKED", "BY", "REFUSED", "REASON")
+			for _, r := range all {
+				keys, refused := "all until then", ""
+				if r.Before.IsZero() {
+					keys = shortKey(strings.Join(r.Keys, ""))
+				}
+				if !r.RefusedAt.IsZero() {
+					refused = at(r.RefusedAt)
+				}
+				t.row(plain(r.Owner()), plain(keys), plain(at(r.At)), plain(r.Actor), plain(refused), plain(r.Reason))
+			}
+			c.printTable(t)
+			return nil
+		}),
+	}
+	formatFlag(cmd, &output)
+	return c.remote(cmd)
+}

@@ -1,0 +1,49 @@
+package api
+
+import (
+	"context"
+
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// The paths of the revocations, and the one at which the other watchers tell the leader of a revoked caller.
+const (
+	RevocationsPath = "/v1/revocations"
+	RefusalsPath    = "/v1/peer/refusals"
+)
+
+// RevokeRequest asks to take the access of certificates back.
+type RevokeRequest struct {
+	// Role and Name are the owner's.
+	Role string `json:"role"`
+	Name string `json:"name"`
+	// Key is the SHA-256 of one public key, in hexadecimal. Without it, every certificate that the owner has now is revoked.
+	Key string `json:"key,omitempty"`
+	// Product limits that to certificates that are bound to this product.
+	Product string `json:"product,omitempty"`
+	Reason  string `json:"reason,omitempty"`
+	// Own allows it although the caller's own certificate is among them.
+	Own    bool `json:"own,omitempty"`
+	DryRun bool `json:"dryRun,omitempty"`
+}
+
+// RevokeReply says what a revocation did, or would do.
+type RevokeReply struct {
+	// Already is true if the key was revoked before. Nothing changed then.
+	Already bool `json:"already,omitempty"`
+	// Sessions are those in the panel that end with it.
+	Sessions []PanelSession `json:"sessions"`
+	// Seen is true if the leader knows of such a certificate. Otherwise Others has the names with that role that it knows.
+	Seen   bool     `json:"seen"`
+	Others []string `json:"others,omitempty"`
+}
+
+// Revoke takes the access of certificates back at every watcher.
+func (c *Client) Revoke(ctx context.Context, ask RevokeRequest) (RevokeReply, error) {
+	return call[RevokeReply](ctx, c, RevocationsPath, ask, !ask.DryRun)
+}
+
+// Revocations lists the revocations, the oldest first.
+func (c *Client) Revocations(ctx context.Context) ([]journal.Revocation, error) {
+	return get[[]journal.Revocation](ctx, c, RevocationsPath, nil)
+}

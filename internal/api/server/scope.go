@@ -1,0 +1,56 @@
+package server
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/follow/wire"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/publish"
+)
+
+// narrowed lists the routes without a product in their path that a certificate which is bound to products may use. Each of their
+// handlers leaves the other products out, or has nothing about any. A route that is not listed is refused to such a certificate.
+var narrowed = []string{
+	"GET /v1/status", "GET /v1/health", "GET /v1/history", "GET /v1/events", "GET /v1/plans/{id}", "GET /v1/inventory", "GET /v1/brake",
+	publish.FeedPath, "GET /v1/config/versions", "GET /v1/config/versions/{version}",
+	"GET " + wire.Path, reportFollower,
+	"GET /metrics", "GET " + discoveryPath, "GET /v1/openapi.json",
+	"POST /v1/panel/links", "GET /v1/panel/sessions", "DELETE /v1/panel/sessions/{id}",
+	"POST /v1/rewind", waitGuard, reportRestart,
+}
+
+// addServer names a product, but it makes the watchers log in at any address, with accounts that all products share.
+const addServer = "POST /v1/products/{product}/servers"
+
+// checkScope returns an error if the certificate is bound to products, and the request is about more than those.
+func checkScope(who pki.Identity, r *http.Request) *api.Error {
+	if len(who.Products) == 0 {
+		return nil
+	}
+	named := r.URL.Query()["product"]
+	if product := r.PathValue("product"); product != "" && r.Pattern != addServer {
+		named = append(named, product)
+	} else if !slices.Contains(narrowed, r.Pattern) {
+		return outOfScope(who, "this concerns all products")
+	}
+	for _, product := range named {
+		if !who.Covers(product) {
+			return outOfScope(who, fmt.Sprintf("not for %q", product))
+		}
+	}
+	if r.Pattern == publish.FeedPath && len(named) == 0 {
+		// A follower of all products would take a part for the whole, and drop the others from its files.
+		return outOfScope(who, "the whole config was asked for").
+			WithHelp("name the products: \"products: [%s]\" in follow.yaml", strings.Join(who.Products, ", "))
+	}
+	return nil
+}
+
+func outOfScope(who pki.Identity, what string) *api.Error {
+	return api.Errorf(api.Forbidden, "the certificate of %q is for %s only: %s", who.Name, strings.Join(who.Products, ", "), what).
+		WithHelp("it takes a certificate with another --product, or without one: \"failoverd tls cert\"")
+}

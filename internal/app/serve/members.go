@@ -1,0 +1,39 @@
+package serve
+
+import (
+	"crypto/tls"
+	"fmt"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/watcher"
+)
+
+// Certificates returns the certificate that each member of the cluster uses, as far as this watcher knows it.
+func (b *backend) Certificates() map[string]pki.Identity {
+	shown := b.node.PeerCertificates()
+	if own, err := pki.Inspect(b.cfg.TLS.Cert); err == nil {
+		shown[b.cfg.ID] = pki.Identity{Role: own.Role, Name: own.Name, Key: own.Key, Since: own.Since}
+	}
+	return shown
+}
+
+// Outdated returns the other members whose latest answer was that of a watcher before 0.3.0.
+func (b *backend) Outdated() []string {
+	return slices.DeleteFunc(b.peers.Others(), func(id string) bool {
+		obeys, answered := b.peers.revocations.Load(id)
+		return !answered || obeys == true
+	})
+}
+
+// refuseRevoked returns a check that fails for a certificate that the watcher's journal has revoked.
+func refuseRevoked(w *watcher.Watcher) func(*tls.ConnectionState) error {
+	return func(other *tls.ConnectionState) error {
+		who := pki.Identify(other)
+		if r, revoked := w.State().RevocationOf(control.CredentialOf(who)); revoked {
+			return fmt.Errorf("the certificate of %s %q was revoked by %s", who.Role, who.Name, r.Actor)
+		}
+		return nil
+	}
+}

@@ -1,0 +1,169 @@
+package control
+
+import (
+	"context"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+// Members tells what this watcher has learned from its connections to the members of the cluster.
+type Members interface {
+	// Certificates returns the certificate that each member showed last, by its ID. A member that never answered is missing.
+	Certificates() map[string]pki.Identity
+	// Outdated returns the IDs of the members that are known to be older than 0.3.0.
+	Outdated() []string
+}
+
+// CredentialOf returns a certificate as the journal remembers it.
+func CredentialOf(i pki.Identity) journal.Credential {
+	return journal.Credential{Role: i.Role, Name: i.Name, Products: i.Products, Key: i.Key, Since: i.Since, Expires: i.Expires,
+		Authority: i.Authority}
+}
+
+// Credential returns the caller's certificate, or nil if there is none.
+func (c Caller) Credential() *journal.Credential {
+	if c.Identity.Role == "" {
+		return nil
+	}
+	return new(CredentialOf(c.Identity))
+}
+
+// isValid reports whether what a certificate has issued still counts: it is not revoked, and this watcher trusts its CA. Nil is valid.
+func (s *Service) isValid(c *journal.Credential) bool {
+	return c == nil || (s.authorities == nil || slices.Contains(s.authorities, c.Authority)) && !s.watcher.State().IsRevoked(*c)
+}
+
+// Revocations returns all revocations, the oldest first.
+func (s *Service) Revocations() []journal.Revocation {
+	return append([]journal.Revocation{}, s.watcher.State().Revocations...)
+}
+
+// Revoke takes the access of certificates back, and ends the sessions and links that they issued. seen are the certificates that
+// this watcher's callers have shown.
+func (s *Service) Revoke(ctx context.Context, by Caller, ask api.RevokeRequest, seen []pki.Identity) (api.RevokeReply, error) {
+	if err := checkRevokeRequest(ask); err != nil {
+		return api.RevokeReply{}, err
+	}
+	state := s.watcher.State()
+	known := knownCredentials(state, seen)
+	r := journal.Revocation{Role: ask.Role, Name: ask.Name, Product: ask.Product, Reason: truncate(ask.Reason)}
+	if ask.Key != "" {
+		r.Keys = []string{strings.ToLower(ask.Key)}
+	} else {
+		r.Before = s.clock.Now()
+		for _, c := range known { // the clock of the machine that made them may be ahead
+			if r.IsOwner(c) && !r.Covers(c) {
+				r.Keys = append(r.Keys, c.Key)
+			}
+		}
+	}
+	reply := revokeReply(r, known, s.LiveSessions())
+	if reply.Already = ask.Key != "" && state.IsRevoked(journal.Credential{Key: r.Keys[0]}); reply.Already {
+		return reply, nil
+	}
+	if err := s.checkMembers(r); err != nil {
+		return api.RevokeReply{}, err
+	}
+	if own := by.Credential(); own != nil && r.Covers(*own) && !ask.Own {
+		return api.RevokeReply{}, api.Errorf(api.Refused, "this would revoke the certificate that you use now: nothing was changed").
+			WithHelp("use another operator's certificate; or add --own if you have another way in, such as ca.key")
+	}
+	if ask.DryRun {
+		return reply, nil
+	}
+	return reply, s.commit(ctx, by, journal.Command{Revoke: &r})
+}
+
+func checkRevokeRequest(ask api.RevokeRequest) error {
+	key, err := hex.DecodeString(ask.Key)
+	switch {
+	case !slices.Contains(pki.Roles, ask.Role):
+		return api.BadRequestf("role %q is not one of %s", ask.Role, strings.Join(pki.Roles, ", "))
+	case !isName(ask.Name):
+		return api.BadRequestf("name: %q is not the name of a certificate", truncate(ask.Name))
+	case ask.Product != "" && !isName(ask.Product):
+		return api.BadRequestf("product: %q is not the name of a product", truncate(ask.Product))
+	case strings.ContainsFunc(ask.Reason, unicode.IsControl):
+		return api.BadRequestf("reason: it must be one line of text")
+	case ask.Key != "" && (err != nil || len(key) != 32):
+		return api.BadRequestf("key: %q is not the ID of a key, which has 64 hexadecimal digits", truncate(ask.Key))
+	case ask.Key != "" && ask.Product != "":
+		return api.BadRequestf("a key is revoked for all products: give the key or the product")
+	}
+	return nil
+}
+
+// isName reports whether a text can stand for somebody in one line of the history.
+func isName(text string) bool {
+	return strings.TrimSpace(text) != "" && len(text) <= 255 && !strings.ContainsFunc(text, unicode.IsControl)
+}
+
+// knownCredentials returns the certificates that were seen, and those that issued a session or a link.
+func knownCredentials(state *journal.State, seen []pki.Identity) []journal.Credential {
+	var known []journal.Credential
+	for _, identity := range seen {
+		known = append(known, CredentialOf(identity))
+	}
+	sessions := slices.Clone(state.Sessions)
+	for _, link := range state.Links {
+		sessions = append(sessions, link.Session)
+	}
+	for _, session := range sessions {
+		if session.Issuer != nil {
+			known = append(known, *session.Issuer)
+		}
+	}
+	return known
+}
+
+func revokeReply(r journal.Revocation, known []journal.Credential, sessions []journal.Session) api.RevokeReply {
+	reply := api.RevokeReply{Sessions: []api.PanelSession{}, Seen: slices.ContainsFunc(known, r.Covers)}
+	for _, session := range sessions {
+		if r.Ends(session) {
+			reply.Sessions = append(reply.Sessions, api.SessionOf(session))
+		}
+	}
+	for _, c := range known {
+		if !reply.Seen && c.Role == r.Role {
+			reply.Others = append(reply.Others, c.Name)
+		}
+	}
+	reply.Others = slices.Compact(slices.Sorted(slices.Values(reply.Others)))
+	return reply
+}
+
+// checkMembers refuses a revocation that would cut a member of the cluster off, or that a member would not obey.
+func (s *Service) checkMembers(r journal.Revocation) error {
+	var shown map[string]pki.Identity
+	if s.members != nil {
+		if old := s.members.Outdated(); len(old) > 0 {
+			return api.Errorf(api.Refused, "a watcher before 0.3.0 would go on accepting the certificate: nothing was changed").
+				WithHelp("upgrade %s first", strings.Join(old, " and "))
+		}
+		shown = s.members.Certificates()
+	}
+	for _, w := range s.cluster.Watchers() {
+		identity, known := shown[w.ID]
+		if known && r.Covers(CredentialOf(identity)) || !known && r.Role == pki.RoleWatcher && r.Name == w.ID {
+			return api.Errorf(api.Refused, "watcher %s is a member of the cluster, and needs this certificate: nothing was changed", w.ID).
+				WithHelp("run \"failoverd watchers remove %s\" first; or restart it with a new pair, and revoke the old key", w.ID)
+		}
+	}
+	return nil
+}
+
+// RecordRefusal records in the history that a watcher refused a revoked certificate, unless that was done lately.
+func (s *Service) RecordRefusal(ctx context.Context, refusal journal.Refusal) error {
+	due := func(r journal.Revocation) bool { return r.ID == refusal.Revocation && r.RefusalIsDue(s.clock.Now()) }
+	if !slices.ContainsFunc(s.watcher.State().Revocations, due) {
+		return nil
+	}
+	refusal.Watcher, refusal.From, refusal.Request = truncate(refusal.Watcher), truncate(refusal.From), truncate(refusal.Request)
+	return s.commit(ctx, Caller{Actor: refusal.Watcher}, journal.Command{Refusal: &refusal})
+}

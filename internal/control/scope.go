@@ -1,0 +1,91 @@
+package control
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/follow/wire"
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// Sees reports whether the caller's certificate is valid for the product. What has no product, as "", needs one for all.
+func (c Caller) Sees(product string) bool { return c.Identity.Covers(product) }
+
+// isBound reports whether the caller's certificate is for some products only.
+func (c Caller) isBound() bool { return len(c.Identity.Products) > 0 }
+
+// seen returns the names that the caller sees.
+func (c Caller) seen(products []string) []string {
+	return slices.DeleteFunc(slices.Clone(products), func(name string) bool { return !c.Sees(name) })
+}
+
+// seenOf returns the entries of a map by product that the caller sees.
+func seenOf[V any](by Caller, all map[string]V) map[string]V {
+	if !by.isBound() {
+		return all
+	}
+	seen := maps.Clone(all)
+	maps.DeleteFunc(seen, func(name string, _ V) bool { return !by.Sees(name) })
+	return seen
+}
+
+// stateFor returns the journal's products and history without what the caller may not see.
+func (s *Service) stateFor(by Caller) *journal.State {
+	state := s.watcher.State()
+	if !by.isBound() {
+		return state
+	}
+	return &journal.State{Products: seenOf(by, state.Products), Plans: state.Plans,
+		History: slices.DeleteFunc(slices.Clone(state.History), func(e journal.Entry) bool { return !by.Sees(e.Product) })}
+}
+
+// StatusFor is Status without what the caller may not see.
+func (s *Service) StatusFor(ctx context.Context, by Caller, wanted api.Filter) api.Status {
+	if !by.isBound() {
+		return s.Status(ctx, wanted)
+	}
+	if wanted.Products = by.seen(wanted.Products); len(wanted.Products) == 0 {
+		wanted.Products = by.Identity.Products
+	}
+	status := s.Status(ctx, wanted)
+	status.Total, status.Brake = len(by.seen(s.watcher.State().Names())), s.BrakeFor(by)
+	status.Refusing = nil // they are known by name only, and FollowersFor has those of these products
+	return status
+}
+
+// BrakeFor is Brake without the names of products that the caller may not see.
+func (s *Service) BrakeFor(by Caller) api.Brake {
+	brake := s.Brake()
+	brake.Failed = by.seen(brake.Failed)
+	return brake
+}
+
+// FollowersFor is WebServers.List without what the caller may not see.
+func (s *Service) FollowersFor(by Caller, product string, brief bool) api.Followers {
+	out := s.WebServers.List(product, brief, s.clock.Now())
+	if !by.isBound() {
+		return out
+	}
+	out.Followers = slices.DeleteFunc(out.Followers, func(f api.Follower) bool { return len(f.Products) > 0 && len(by.seen(f.Products)) == 0 })
+	for i, f := range out.Followers {
+		if own := by.seen(f.Products); len(own) == 0 || len(own) < len(f.Products) { // its files and errors may be another product's
+			f.Products, f.Targets, f.Reload, f.Refused = own, []string{}, nil, ""
+		}
+		f.Epochs = seenOf(by, f.Epochs)
+		out.Followers[i] = f
+	}
+	return out
+}
+
+// ReportFollower is WebServers.Report without what the report says of products that the caller is not for.
+func (s *Service) ReportFollower(by Caller, who FollowerID, report wire.Report) error {
+	if by.isBound() {
+		if report.Products = by.seen(report.Products); len(report.Products) == 0 {
+			report.Products = by.Identity.Products
+		}
+		report.Epochs, report.MovedMs = seenOf(by, report.Epochs), seenOf(by, report.MovedMs)
+	}
+	return s.WebServers.Report(who, report, s.clock.Now())
+}

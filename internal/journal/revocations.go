@@ -1,0 +1,160 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Credential is a certificate as the journal remembers it. See pki.Identity.
+type Credential struct {
+	Role     string    `json:"role"`
+	Name     string    `json:"name"`
+	Products []string  `json:"products,omitempty"`
+	Key      string    `json:"key"`
+	Since    time.Time `json:"since,omitzero"`
+	Expires  time.Time `json:"expires,omitzero"`
+	// Authority is the key of the root that vouches for it.
+	Authority string `json:"authority,omitempty"`
+}
+
+// Revocation takes the access of certificates back for good. It goes by what a renewal keeps: the key, and since when the key is used.
+type Revocation struct {
+	// ID is the journal index that made it.
+	ID uint64 `json:"id"`
+	// Role and Name are the owner's.
+	Role string `json:"role"`
+	Name string `json:"name"`
+	// Keys are refused, whatever their certificates say.
+	Keys []string `json:"keys,omitempty"`
+	// Before, unless it is zero, also refuses every key that the owner got until then. With Product, that holds only for
+	// certificates that are bound to it.
+	Before  time.Time `json:"before,omitzero"`
+	Product string    `json:"product,omitempty"`
+
+	At     time.Time `json:"at"`
+	Actor  string    `json:"actor"`
+	Reason string    `json:"reason,omitempty"`
+	// RefusedAt is when the history last recorded a caller with such a certificate, zero when none came.
+	RefusedAt time.Time `json:"refusedAt,omitzero"`
+}
+
+// Refusal says that a watcher refused a caller because of a revocation.
+type Refusal struct {
+	Revocation uint64 `json:"revocation"`
+	Watcher    string `json:"watcher"`
+	// From is the caller's address, and Request what it asked for.
+	From    string `json:"from"`
+	Request string `json:"request"`
+}
+
+// The values of Entry.What that are about access.
+const (
+	WhatRevoke  = "revoke"
+	WhatRefused = "refuse revoked"
+	WhatLink    = "panel link for"
+)
+
+const (
+	// revocationsKept bounds the revocations, of which none is ever dropped.
+	revocationsKept = 2000
+	// refusalEvery is how often the history records the callers of one revocation at most.
+	refusalEvery = time.Hour
+	// boundedKept is how many entries of one kind recordBounded keeps.
+	boundedKept = 50
+)
+
+// Covers reports whether the revocation holds for a certificate.
+func (r Revocation) Covers(c Credential) bool {
+	return slices.Contains(r.Keys, c.Key) || !r.Before.IsZero() && r.IsOwner(c) && !c.Since.After(r.Before)
+}
+
+// IsOwner reports whether a certificate is one of the owner that the revocation names, whenever it was made.
+func (r Revocation) IsOwner(c Credential) bool {
+	return c.Role == r.Role && c.Name == r.Name && (r.Product == "" || slices.Contains(c.Products, r.Product))
+}
+
+// Owner returns the role and the name, and the product if there is one.
+func (r Revocation) Owner() string {
+	if r.Product != "" {
+		return r.Role + " " + r.Name + " of " + r.Product
+	}
+	return r.Role + " " + r.Name
+}
+
+// RefusalIsDue reports whether the history would record a refused caller now.
+func (r Revocation) RefusalIsDue(now time.Time) bool {
+	return now.Sub(r.RefusedAt).Abs() >= refusalEvery
+}
+
+// Ends reports whether the revocation ends a session. One from before 0.3.0 has no issuer, and ends with the person whom it names.
+func (r Revocation) Ends(s Session) bool {
+	if s.Issuer != nil {
+		return r.Covers(*s.Issuer)
+	}
+	return s.Way == WayLink && r.Role == string(Operator) && s.Name == r.Name
+}
+
+// RevocationOf returns the first revocation that holds for a certificate.
+func (s *State) RevocationOf(c Credential) (Revocation, bool) {
+	for _, r := range s.Revocations {
+		if r.Covers(c) {
+			return r, true
+		}
+	}
+	return Revocation{}, false
+}
+
+// IsRevoked reports whether a revocation holds for a certificate.
+func (s *State) IsRevoked(c Credential) bool {
+	_, revoked := s.RevocationOf(c)
+	return revoked
+}
+
+func (s *State) revoke(index uint64, c Command) error {
+	r := *c.Revoke
+	if len(r.Keys) == 0 && r.Before.IsZero() {
+		return errors.New("a revocation without a key and without a time")
+	}
+	if len(s.Revocations) >= revocationsKept {
+		return fmt.Errorf("the journal holds %d revocations and takes no more: replace the CA instead", revocationsKept)
+	}
+	r.ID, r.At, r.Actor = index, c.At, c.Actor
+	s.Revocations = append(slices.Clip(s.Revocations), r)
+	s.Sessions = slices.DeleteFunc(slices.Clone(s.Sessions), r.Ends)
+	s.Links = slices.DeleteFunc(slices.Clone(s.Links), func(l Link) bool { return r.Ends(l.Session) })
+	s.record(Entry{ID: index, At: c.At, What: WhatRevoke, To: r.Owner(), Actor: c.Actor, Via: c.Via, Why: r.Reason})
+	return nil
+}
+
+func (s *State) refusal(index uint64, c Command) error {
+	at := slices.IndexFunc(s.Revocations, func(r Revocation) bool { return r.ID == c.Refusal.Revocation })
+	if at < 0 {
+		return fmt.Errorf("there is no revocation %d", c.Refusal.Revocation)
+	}
+	r := s.Revocations[at]
+	if !r.RefusalIsDue(c.At) {
+		return nil
+	}
+	s.Revocations = slices.Clone(s.Revocations)
+	s.Revocations[at].RefusedAt = c.At
+	s.recordBounded(Entry{ID: index, At: c.At, What: WhatRefused, To: r.Owner(), Actor: c.Refusal.Watcher,
+		Why: fmt.Sprintf("%s from %s, with a certificate that %s revoked", c.Refusal.Request, c.Refusal.From, r.Actor)})
+	return nil
+}
+
+// recordBounded is record for what callers with few rights can cause. Such entries push out their own kind, and not the failovers.
+func (s *State) recordBounded(e Entry) {
+	count := 0
+	for i, old := range slices.Backward(s.History) {
+		if old.What != e.What {
+			continue
+		}
+		if count++; count == boundedKept {
+			s.History = slices.Concat(s.History[:i], s.History[i+1:])
+			break
+		}
+	}
+	s.record(e)
+}

@@ -1,0 +1,22 @@
+package metrics
+
+import (
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+)
+
+// only returns a gatherer without the samples of other products, and without those that name the owners of certificates.
+func only(products []string, all prometheus.Gatherer) prometheus.Gatherer {
+	hidden := func(label *dto.LabelPair) bool {
+		return label.GetName() == "role" || label.GetName() == "product" && !slices.Contains(products, label.GetValue())
+	}
+	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		families, err := all.Gather()
+		for _, family := range families {
+			family.Metric = slices.DeleteFunc(family.Metric, func(m *dto.Metric) bool { return slices.ContainsFunc(m.GetLabel(), hidden) })
+		}
+		return slices.DeleteFunc(families, func(family *dto.MetricFamily) bool { return len(family.Metric) == 0 }), err
+	})
+}

@@ -1,0 +1,89 @@
+package login
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// claims are what a provider says of a person.
+type claims map[string]any
+
+// values returns the texts of a claim. A name with dots that is not a claim itself leads into nested ones, as realm_access.roles.
+func (c claims) values(name string) []string {
+	switch claim := c[name].(type) {
+	case string:
+		return []string{claim}
+	case []any:
+		var values []string
+		for _, value := range claim {
+			if text, ok := value.(string); ok {
+				values = append(values, text)
+			}
+		}
+		return values
+	}
+	for key, value := range c {
+		inner, nested := value.(map[string]any)
+		if rest, within := strings.CutPrefix(name, key+"."); nested && within {
+			if values := claims(inner).values(rest); len(values) > 0 {
+				return values
+			}
+		}
+	}
+	return nil
+}
+
+// verified reports whether the provider says that it has checked a claim, as in email_verified. Some send a text for the boolean.
+func (c claims) verified(name string) (yes, said bool) {
+	value, said := c[name+"_verified"]
+	return value == true || value == "true", said
+}
+
+// name returns what the history calls the person. An address that is known to be unverified may be somebody else's.
+func (c claims) name(subject string) string {
+	for _, claim := range []string{"email", "preferred_username", "name"} {
+		verified, said := c.verified(claim)
+		if text, _ := c[claim].(string); text != "" && (verified || !said) {
+			return text
+		}
+	}
+	return subject
+}
+
+// notAllowed says to a person who was recognized why the panel stays closed. found is for the log alone.
+type notAllowed struct{ name, why, found string }
+
+func (n notAllowed) message() string { return n.name + " may not use this panel: " + n.why }
+
+func (n notAllowed) Error() string { return n.message() + " " + n.found }
+
+// sessionOf is the session that the claims of a person give: the first grant that fits counts.
+func (p *Provider) sessionOf(subject string, c claims, now time.Time) (journal.Session, error) {
+	name, values := c.name(subject), c.values(p.Claim)
+	verified, said := c.verified(p.Claim)
+	refusal := notAllowed{name: name, found: fmt.Sprintf("The claims are %q; %s is %q.", slices.Sorted(maps.Keys(c)), p.Claim,
+		values[:min(len(values), 50)])}
+	switch {
+	case len(values) == 0 && len(c.values("_claim_names."+p.Claim)) > 0:
+		refusal.why = fmt.Sprintf("the login service left the claim %q out, because it has too many values. Have it send only the "+
+			"groups of this application, or use its roles (panel.oidc.claim).", p.Claim)
+	case len(values) == 0:
+		refusal.why = fmt.Sprintf("the login service sent no claim %q. It may need a scope (panel.oidc.scopes), or a setting there.", p.Claim)
+	case said && !verified:
+		refusal.why = fmt.Sprintf("the login service has not verified your %s (%[1]s_verified).", p.Claim)
+	default:
+		for _, g := range p.Grants {
+			if slices.Contains(values, g.Value) {
+				return journal.Session{Name: name, Role: g.Role, Products: g.Products, Way: "oidc", Until: now.Add(p.For)}, nil
+			}
+		}
+		refusal.why = fmt.Sprintf("no value of your claim %q has a role in it. The watchers' configuration says which do "+
+			"(panel.oidc.grants), and their log has your values.", p.Claim)
+	}
+	return journal.Session{}, refusal
+}
