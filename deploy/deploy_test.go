@@ -190,7 +190,7 @@ func settings(t *testing.T) map[string]string {
 var (
 	lineForFile  = regexp.MustCompile(`^my\.cnf: (\w+) = ([^<\s,]+)`)
 	lineForRoot  = regexp.MustCompile(`^SET PERSIST(?:_ONLY)? (\w+) = ([^<\s]+)$`)
-	ownOfServers = []string{"server_id", "report_host"}
+	ownOfServers = []string{"server_id", "report_host", "bind_address"}
 )
 
 // TestServerExampleMeetsTheRequirements holds my.cnf against what doctor would

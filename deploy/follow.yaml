@@ -16,7 +16,8 @@ cacheDir: /var/lib/failoverd-follow
 targets:
   - template: /etc/failoverd/shop-db.json.tmpl
     path: /etc/shop/db.json
-    mode: 0640
+    # The web server must read it, and it has no secret. A file that exists keeps its owner and group.
+    mode: 0644
     check: jq --exit-status .writer {}
     reload: systemctl reload shop.service
     timeout: 10s

@@ -95,14 +95,14 @@ func TestTheRolesConfigurationsAreGood(t *testing.T) {
 // TestANewServerGetsItsAccountsOnce runs what the drop-in has systemd run.
 func TestANewServerGetsItsAccountsOnce(t *testing.T) {
 	script := settingOfUnit.FindStringSubmatch(read(t, "mysqld-accounts.conf"))
-	require.Len(t, script, 3)
-	assert.NotContains(t, script[2], "$", "systemd would replace it")
+	require.Len(t, script, 4)
+	assert.NotContains(t, script[3], "$", "systemd would replace it")
 	dir := t.TempDir()
 	accounts, got := filepath.Join(dir, "accounts.sql"), filepath.Join(dir, "got")
 	start := func(mysql string) {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", strings.ReplaceAll(script[2], "/etc/failoverd/accounts.sql", accounts))
-		cmd.Env = []string{"PATH=" + strings.TrimSuffix(newDropIn(t, mysql).path, ":")}
+		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", strings.ReplaceAll(script[3], "/etc/failoverd/accounts.sql", accounts))
+		cmd.Env = []string{"PATH=" + newDropIn(t, "mysqld-accounts.conf", mysql).root + "/bin:" + os.Getenv("PATH")}
 		out, err := cmd.CombinedOutput()
 		t.Logf("%v %s", err, out)
 	}

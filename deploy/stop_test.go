@@ -21,36 +21,105 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-// dropIn runs the commands of mysqld-stop.conf as systemd would, with another program for mysql.
-type dropIn struct{ path string }
-
-func newDropIn(t *testing.T, mysql string) dropIn {
-	t.Helper()
-	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "mysql"), []byte("#!/bin/sh\n"+mysql+"\n"), 0o755))
-	return dropIn{dir + ":" + os.Getenv("PATH")}
+// dropIn runs the commands of a drop-in as systemd would. A directory stands for the machine, with scripts for its programs.
+type dropIn struct {
+	t          *testing.T
+	text, root string
 }
 
-var settingOfUnit = regexp.MustCompile(`(?m)^(Exec\w+)=[-+]+/bin/sh -c '((?:[^'\\]|\\\n)*)'$`)
+const guardEnv = "FAILOVERD_ENDPOINTS=w1:7480"
 
-func (d dropIn) run(t *testing.T, setting string, pid int) error {
+func newDropIn(t *testing.T, file, mysql string) dropIn {
 	t.Helper()
-	text := read(t, "mysqld-stop.conf")
-	mark := regexp.MustCompile(`(?m)^Environment="(.+)"$`).FindStringSubmatch(text)
-	require.NotNil(t, mark)
-	for _, m := range settingOfUnit.FindAllStringSubmatch(text, -1) {
+	d := dropIn{t: t, text: strings.ReplaceAll(read(t, file), "\\\n", " "), root: t.TempDir()}
+	d.write("bin/mysql", "#!/bin/sh\n"+mysql+"\n")
+	d.write("run/calls", "")
+	for _, name := range []string{"timeout", "grep", "rm", "sleep", "touch"} { // and no failoverd that this machine may have
+		path, err := exec.LookPath(name)
+		require.NoError(t, err)
+		require.NoError(t, os.Symlink(path, filepath.Join(d.root, "bin", name)))
+	}
+	return d
+}
+
+// with installs a script as failoverd, unless it is empty, and writes guard.env.
+func (d dropIn) with(program, env string) dropIn {
+	if program != "" {
+		d.write("bin/failoverd", "#!/bin/sh\n"+program+"\n")
+	}
+	d.write("etc/failoverd/guard.env", env)
+	return d
+}
+
+func (d dropIn) write(path, text string) {
+	require.NoError(d.t, os.MkdirAll(filepath.Dir(filepath.Join(d.root, path)), 0o755))
+	require.NoError(d.t, os.WriteFile(filepath.Join(d.root, path), []byte(text), 0o755))
+}
+
+// calls is what the scripts wrote to $CALLS.
+func (d dropIn) calls() string { return read(d.t, filepath.Join(d.root, "run/calls")) }
+
+func (d dropIn) called(text string) bool { return strings.Contains(d.calls(), text) }
+
+var (
+	settingOfUnit     = regexp.MustCompile(`(?m)^(Exec\w+)=(-?)\+/bin/sh -c '([^']*)'$`)
+	environmentOfUnit = regexp.MustCompile(`(?m)^Environment="(.+)"$`)
+)
+
+// run runs the commands of one setting until one fails that may not. A pid of 0 says that mysqld does not run.
+func (d dropIn) run(setting string, pid int) error {
+	d.t.Helper()
+	env := []string{"PATH=" + d.root + "/bin", "CALLS=" + d.root + "/run/calls"}
+	if pid != 0 {
+		env = append(env, fmt.Sprint("MAINPID=", pid))
+	}
+	for _, m := range environmentOfUnit.FindAllStringSubmatch(d.text, -1) {
+		env = append(env, m[1])
+	}
+	found := false
+	for _, m := range settingOfUnit.FindAllStringSubmatch(d.text, -1) {
 		if m[1] != setting {
 			continue
 		}
-		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", strings.NewReplacer("\\\n", " ", "$$", "$", "${MAINPID}",
-			fmt.Sprint(pid)).Replace(m[2]))
-		cmd.Env = []string{"PATH=" + d.path, mark[1]}
+		found = true
+		cmd := exec.CommandContext(d.t.Context(), "/bin/sh", "-c",
+			strings.NewReplacer("$$", "$", "%N", "mysql", "/etc/", d.root+"/etc/", "/run/", d.root+"/run/").Replace(m[3]))
+		cmd.Env = env
 		out, err := cmd.CombinedOutput()
-		t.Logf("%s: %v %s", setting, err, out)
-		return err
+		d.t.Logf("%s: %v %s", setting, err, out)
+		if err != nil && m[2] == "" {
+			return err
+		}
 	}
-	t.Fatalf("the drop-in has no %s", setting)
+	require.True(d.t, found, "the drop-in has no %s", setting)
 	return nil
+}
+
+func TestAStopHandsOverFirstAndClosesTheServerWhateverComesOfIt(t *testing.T) {
+	const handsOver, pid = `echo "$2" >>"$CALLS"`, 1 << 30 // no process has that number
+	for name, c := range map[string]struct {
+		program, env string
+		pid          int
+		calls        string
+		marked       bool
+	}{
+		"handed over":             {handsOver, guardEnv, pid, "hand-over\nclosed\n", true},
+		"no watcher answers":      {handsOver + "; exit 1", guardEnv, pid, "hand-over\nclosed\n", true},
+		"no certificate":          {handsOver, "", pid, "closed\n", false},
+		"the package was removed": {"", guardEnv, pid, "closed\n", false},
+		"a crash or a clone":      {handsOver, guardEnv, 0, "", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := newDropIn(t, "mysqld-stop.conf", `echo closed >>"$CALLS"; echo 1`).with(c.program, c.env)
+			require.NoError(t, in.run("ExecStop", c.pid))
+			assert.Equal(t, c.calls, in.calls())
+			for _, setting := range []string{"ExecStartPost", "ExecReload"} {
+				in = newDropIn(t, "mysqld-stop.conf", `echo "$2" >>"$CALLS"`).with(c.program, c.env)
+				require.NoError(t, in.run(setting, pid))
+				assert.Equal(t, c.marked, in.called("('localhost', 'failoverd-hand-over')"), setting)
+			}
+		})
+	}
 }
 
 func TestAServerThatCannotBeClosedIsKilled(t *testing.T) {
@@ -67,7 +136,7 @@ func TestAServerThatCannotBeClosedIsKilled(t *testing.T) {
 			t.Parallel()
 			server := exec.CommandContext(t.Context(), "sleep", "60")
 			require.NoError(t, server.Start())
-			assert.NoError(t, newDropIn(t, c.mysql).run(t, "ExecStop", server.Process.Pid))
+			assert.NoError(t, newDropIn(t, "mysqld-stop.conf", c.mysql).run("ExecStop", server.Process.Pid))
 			_ = server.Process.Signal(syscall.SIGTERM)
 			var ended *exec.ExitError
 			require.ErrorAs(t, server.Wait(), &ended)
@@ -110,13 +179,17 @@ func TestACleanStopAcknowledgesNothingThatWaits(t *testing.T) {
 				writing.Wait()
 			}
 			if c.dropIn {
-				in := newDropIn(t, fmt.Sprintf(`exec %s --no-defaults --user=root --socket=%s "$@"`, chain.Install.Mysql, master.Socket))
-				require.NoError(t, in.run(t, "ExecReload", master.PID()))
-				require.NoError(t, in.run(t, "ExecStop", master.PID()))
+				in := newDropIn(t, "mysqld-stop.conf",
+					fmt.Sprintf(`exec %s --no-defaults --user=root --socket=%s "$@"`, chain.Install.Mysql, master.Socket))
+				require.NoError(t, in.run("ExecReload", master.PID()))
+				require.NoError(t, in.run("ExecStop", master.PID()))
 			}
 			if c.dropIn && c.cut {
 				require.Eventually(t, func() bool { return !master.Running() }, 10*time.Second, 10*time.Millisecond, "it was killed")
 			} else {
+				var offline bool
+				require.NoError(t, master.DB().QueryRowContext(ctx, "SELECT @@GLOBAL.offline_mode").Scan(&offline))
+				assert.Equal(t, c.dropIn, offline, "its replicas notice the stop at once")
 				require.NoError(t, syscall.Kill(master.PID(), syscall.SIGTERM))
 			}
 			assert.Equal(t, c.acknowledged, writing.acknowledged())

@@ -88,7 +88,7 @@ loose_rpl_semi_sync_source_wait_for_replica_count=1
 // eachStart is run whenever mysqld starts: the mark by which doctor knows that the server is closed before it is
 // stopped, as Server.Stop does.
 const eachStart = "INSERT IGNORE INTO performance_schema.setup_actors (HOST, USER) VALUES ('localhost', 'failoverd-stop'), ('localhost', " +
-	"'failoverd-rewind');\n"
+	"'failoverd-rewind'), ('localhost', 'failoverd-stop-2'), ('localhost', 'failoverd-hand-over'), ('localhost', 'failoverd-rewind-2');\n"
 
 func (c serverConfig) text() string {
 	var b strings.Builder

@@ -32,6 +32,11 @@ machine's disks.`,
   failoverd backup run --once                # one snapshot now, also while the service is down`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if checkOnly {
+				if checked, err := c.checkAsUnit(cmd, "failoverd-dump", path); checked {
+					return err
+				}
+			}
 			cfg, err := config.LoadDump(path)
 			if err != nil {
 				return usageError(err)

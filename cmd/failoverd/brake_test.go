@@ -44,6 +44,8 @@ func (f *fleet) GuardFaults(topology.Chain) promote.GuardFaults { return nil }
 
 func (f *fleet) Backups(string) topology.Backups { return topology.Backups{} }
 
+func (f *fleet) Stopping(string) map[string]string { return nil }
+
 func (f *fleet) Watchers() int { return len(f.Members) }
 
 func (f *fleet) Views(ctx context.Context, product string, look bool) []topology.View {

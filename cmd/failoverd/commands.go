@@ -26,14 +26,14 @@ func (c *cli) addCommands(root *cobra.Command) {
 	section("Operate", c.switchoverCommand(), c.failoverCommand(), c.pauseCommand(), c.resumeCommand(), c.modeCommand(),
 		c.brakeCommand(), c.verifyDataCommand(), c.waitCommand())
 	section("Servers", commandGroup("server", "Add, rebuild and maintain the MySQL servers of a product",
-		c.addServerCommand(), c.rebuildCommand(), c.maintenanceCommand(), c.markDeadCommand(), c.makeCandidateCommand()))
+		c.addServerCommand(), c.rebuildCommand(), c.maintenanceCommand(), c.markDeadCommand(), c.makeCandidateCommand(), c.handOverCommand()))
 	section("Restart", c.rollingRestartCommand())
 	section("Backups", commandGroup("backup", "Take, list, verify and restore backups in object stores",
 		append(append([]*cobra.Command{c.backupRunCommand()}, c.snapshotCommands()...), c.restoreCommand(), c.drillCommand())...))
 	section("Watchers", watchers)
 	section("Set up", c.adoptCommand(), c.applyCommand(), c.inventoryCommand(), c.grantsCommand(), c.tlsCommand(), c.keyCommand(),
 		c.storeCommand(), c.notifyCommand())
-	section("Run", newServeCommand(), c.followCommand(), c.guardCommand(), c.rewindCommand(), newDemoCommand())
+	section("Run", c.serveCommand(), c.followCommand(), c.guardCommand(), c.rewindCommand(), newDemoCommand())
 	root.AddCommand(c.versionCommand(), c.manCommand(root))
 	c.addOldSpellings(root)
 }

@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -10,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/follow"
 	"github.com/failoverd/failoverd/internal/follow/proxy"
+	"github.com/failoverd/failoverd/internal/host/systemd"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
 )
@@ -31,6 +34,12 @@ reload fails. When all sources are away the last good config stays in force.`,
 			if logLevel == hclog.NoLevel {
 				return usagef("--log-level is not debug, info, warn or error")
 			}
+			if noop {
+				if checked, err := c.checkAsUnit(cmd, "failoverd-follow", path); checked {
+					return err
+				}
+			}
+			useStoreKeys(path)
 			cfg, err := follow.Load(path)
 			if err != nil {
 				return usageError(err)
@@ -46,6 +55,7 @@ reload fails. When all sources are away the last good config stays in force.`,
 				return usageError(err)
 			}
 			cfg.Noop, cfg.Out = noop, c.out
+			cfg.MustWrite = systemd.InTrial()
 			logger := hclog.New(&hclog.LoggerOptions{Name: "failoverd", Level: logLevel, JSONFormat: asJSONLog, Output: c.err,
 				TimeFormat: "2006-01-02T15:04:05.000Z07:00", TimeFn: func() time.Time { return time.Now().UTC() }})
 			if once || noop {
@@ -62,6 +72,15 @@ reload fails. When all sources are away the last good config stays in force.`,
 	f.StringVar(&level, "log-level", "info", "debug, info, warn or error")
 	f.BoolVar(&asJSONLog, "log-json", false, "log as JSON")
 	return cmd
+}
+
+// useStoreKeys lets a run by hand read the file secrets/aws beside the configuration, which the unit gets as a credential.
+func useStoreKeys(config string) {
+	const variable = "AWS_SHARED_CREDENTIALS_FILE"
+	keys := filepath.Join(filepath.Dir(config), "secrets", "aws")
+	if _, err := os.Stat(keys); err == nil && os.Getenv(variable) == "" {
+		_ = os.Setenv(variable, keys) // it fails only for a wrong name
+	}
 }
 
 // openFollowed opens the stores that a web server reads.

@@ -93,6 +93,8 @@ func plain(text string) cell { return cell{text, console.Plain} }
 type table struct {
 	indent string
 	rows   [][]cell
+	// whole is how many columns at the left are never cut, because people give them to other commands.
+	whole int
 }
 
 func (t *table) head(words ...string) {
@@ -133,10 +135,10 @@ func (t *table) widths() []int {
 		}
 	}
 	for {
-		total, longest := utf8.RuneCountInString(t.indent)+2*max(0, len(widths)-1), 0
+		total, longest := utf8.RuneCountInString(t.indent)+2*max(0, len(widths)-1), min(t.whole, len(widths)-1)
 		for i, w := range widths {
 			total += w
-			if w > widths[longest] {
+			if i >= t.whole && w > widths[longest] {
 				longest = i
 			}
 		}

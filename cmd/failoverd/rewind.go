@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -14,7 +15,7 @@ import (
 )
 
 func (c *cli) rewindCommand() *cobra.Command {
-	o := rewind.Options{}
+	o, stamp := rewind.Options{}, ""
 	cmd := &cobra.Command{
 		Use:   "rewind",
 		Short: "Before MySQL starts, roll back transactions that no replica acknowledged",
@@ -27,15 +28,20 @@ and MySQL rolls them back as it starts. The old master is then back in the chain
 seconds, and needs no clone.
 
 Nothing is changed while the server is still the master, when no watcher answers, or when
-it is not certain that MySQL rolls everything back. MySQL then starts as it always did.`,
+it is not certain that MySQL rolls everything back. MySQL then starts as it always did.
+
+It reads ` + guardEnvFile + `, as mysqld's unit does. With --dry-run it exits with 1
+unless it could read the binary log and a watcher answered.`,
 		Example: `  failoverd rewind --dry-run
   failoverd rewind --datadir /srv/mysql --log-bin /srv/binlog/binlog`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.rewind(cmd.Context(), o) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.rewind(cmd.Context(), o, stamp) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.DataDir, "datadir", "/var/lib/mysql", "the server's data `directory`")
-	f.StringVar(&o.LogBin, "log-bin", "binlog", "the server's log_bin: a `name` in its data directory, or a path")
+	f.StringVar(&o.DataDir, "datadir", "", "the server's data `directory` (default: as in MySQL's option files, else /var/lib/mysql)")
+	f.StringVar(&o.LogBin, "log-bin", "",
+		"the server's log_bin: a `name` in its data directory, or a path (default: as in the option files, else binlog)")
+	f.StringVar(&stamp, "stamp", "", "make this `file` once the binary log was read and a watcher has answered")
 	f.StringVar(&o.KeptAt, "keep", "",
 		"`directory` for what is cut off while no object store takes it (default: the data directory with \"-errant\" at its end)")
 	f.DurationVar(&o.Wait, "wait", 15*time.Second, "how long MySQL's start may be held up, for instance while a failover is under way")
@@ -43,11 +49,18 @@ it is not certain that MySQL rolls everything back. MySQL then starts as it alwa
 	return c.remote(cmd)
 }
 
-func (c *cli) rewind(ctx context.Context, o rewind.Options) error {
-	client, err := c.client()
+func (c *cli) rewind(ctx context.Context, o rewind.Options, stamp string) error {
+	client, err := c.guardClient()
 	if err != nil {
 		return err
 	}
+	configured := rewind.ConfiguredPlace(ctx)
+	if o.DataDir != "" && filepath.Clean(o.DataDir) != filepath.Clean(configured.DataDir) { // the option files are another server's
+		configured.LogBin = rewind.DefaultLogBin
+	}
+	o.DataDir, o.LogBin = cmp.Or(o.DataDir, configured.DataDir), cmp.Or(o.LogBin, configured.LogBin)
+	answered := false
+	o.Answered = func() { answered = true }
 	if o.KeptAt == "" {
 		dataDir, err := filepath.Abs(o.DataDir) // beside it, also when it is "."
 		if err != nil {
@@ -64,5 +77,13 @@ func (c *cli) rewind(ctx context.Context, o rewind.Options) error {
 		}
 		return s3.Open(ctx, "file://"+o.KeptAt, s3.Options{})
 	}
-	return rewind.Run(ctx, o, client, c.out)
+	switch err := rewind.Run(ctx, o, client, c.out); {
+	case err != nil:
+		return err
+	case !answered && o.DryRun:
+		return &exitError{code: exitFailed}
+	case answered && stamp != "":
+		return os.WriteFile(stamp, nil, 0o600)
+	}
+	return nil
 }

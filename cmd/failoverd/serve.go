@@ -10,9 +10,10 @@ import (
 
 	"github.com/failoverd/failoverd/internal/app/serve"
 	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/host/systemd"
 )
 
-func newServeCommand() *cobra.Command {
+func (c *cli) serveCommand() *cobra.Command {
 	var path string
 	var bootstrap, checkOnly bool
 	cmd := &cobra.Command{
@@ -27,6 +28,11 @@ A watcher without state waits until the others reach it. In a new installation, 
 leave the flag in place: a watcher that lost its disk could found a second cluster.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if checkOnly {
+				if checked, err := c.checkAsUnit(cmd, "failoverd-watcher", path); checked {
+					return err
+				}
+			}
 			cfg, err := config.Load(path)
 			if err != nil {
 				return usageError(err)
@@ -40,6 +46,11 @@ leave the flag in place: a watcher that lost its disk could found a second clust
 			if checkOnly {
 				if err := service.CheckStores(); err != nil {
 					return err
+				}
+				if systemd.InTrial() { // elsewhere the file may be meant for another user, or another machine
+					if err := service.CheckHost(); err != nil {
+						return err
+					}
 				}
 				fmt.Fprintln(cmd.OutOrStdout(), "configuration is good")
 				return nil

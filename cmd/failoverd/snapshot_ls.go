@@ -71,7 +71,7 @@ type listed struct {
 }
 
 func (c *cli) printHeld(held []snapshot.StoredSnapshot) {
-	t := table{}
+	t := table{whole: 1}
 	t.head("SNAPSHOT", "AGE", "EPOCH", "KIND", "ROWS", "SIZE", "READ", "STORED", "TOOK", "STORES")
 	for _, h := range held {
 		age, kind := console.Age(c.now().Sub(h.Point).Milliseconds()), plain("part")

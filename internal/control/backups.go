@@ -78,12 +78,19 @@ func (s *Service) RecordBackupEvent(ctx context.Context, by Caller, product stri
 		Outcome: truncate(e.Outcome), Why: truncate(e.Why), Ms: e.Ms}})
 }
 
+// dumpServiceStarts is how long a dump service that was started a moment ago may take to report.
+const dumpServiceStarts = 4 * time.Second
+
 // RequestSnapshot asks the product's dump service for a backup now, without waiting for it. It refuses if no dump service is reporting.
-func (s *Service) RequestSnapshot(product string) (api.SnapshotReply, error) {
+func (s *Service) RequestSnapshot(ctx context.Context, product string) (api.SnapshotReply, error) {
 	p, err := s.Product(product)
 	if err != nil {
 		return api.SnapshotReply{}, err
 	}
+	s.pollUntil(ctx, dumpServiceStarts, func() bool {
+		known := s.DumpServices.BackupStatus(product, s.clock.Now())
+		return known != nil && !known.Leaving
+	})
 	known := s.DumpServices.BackupStatus(product, s.clock.Now())
 	help := "\"systemctl status failoverd-dump\" on the machine beside the dump slave; " +
 		"\"failoverd backup run --once\" there takes one without the watchers"

@@ -15,6 +15,16 @@ type Clock interface {
 // Condition reports whether a wait is over. It also returns a channel that is closed when the answer may have changed.
 type Condition func() (holds bool, changed <-chan struct{})
 
+// pollEvery is the pause of pollUntil.
+const pollEvery = 100 * time.Millisecond
+
+// pollUntil waits up to timeout for something that sends no signal.
+func (s *Service) pollUntil(ctx context.Context, timeout time.Duration, holds func() bool) {
+	for ; timeout > 0 && ctx.Err() == nil && !holds(); timeout -= pollEvery {
+		s.clock.Await(ctx, pollEvery, func() (bool, <-chan struct{}) { return false, nil })
+	}
+}
+
 // WallClock is the real Clock. Use WallClock(time.Now).
 type WallClock func() time.Time
 

@@ -24,8 +24,8 @@ func (s *Service) Doctor(ctx context.Context, product string) ([]api.Finding, er
 	if err != nil {
 		return nil, err
 	}
-	found, _ := s.doctor.Examine(ctx, p.Chain)
-	return append([]api.Finding{}, found...), nil
+	found, reachable := s.doctor.Examine(ctx, p.Chain)
+	return append(append([]api.Finding{}, found...), s.guardFindings(ctx, p.Chain, reachable)...), nil
 }
 
 // Adopt discovers the chain of the server at ask.Addr, and returns a proposed inventory and the doctor's findings. It changes nothing.

@@ -18,6 +18,7 @@ type Service struct {
 	Guards       *Guards
 	DumpServices *DumpServices
 	WebServers   *WebServers
+	Stops        *Stops
 
 	watcher     Watcher
 	clock       Clock
@@ -32,6 +33,7 @@ type Service struct {
 	// inventoryMu is held from the last read of the inventory until its change is in the journal.
 	inventoryMu sync.Mutex
 	dryRun      dryRunCache
+	term        termAge
 }
 
 // Config has the dependencies of a Service.
@@ -58,7 +60,7 @@ type Config struct {
 // New returns the Service of a watcher.
 func New(w Watcher, cfg Config) *Service {
 	return &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: newWebServers(cfg.Feed),
-		watcher: w, clock: cfg.Clock, keepLog: cfg.KeepLog,
+		Stops: newStops(cfg.Clock), watcher: w, clock: cfg.Clock, keepLog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, publishable: cfg.Publishable,
 		members: cfg.Members, authorities: cfg.Authorities}
 }

@@ -74,8 +74,10 @@ type Config struct {
 	// Report is how often the watchers are told what the targets run on. Default wire.Every.
 	Report time.Duration `yaml:"-"`
 	// Noop prints to Out what would change, as unified diffs, and changes nothing.
-	Noop bool      `yaml:"-"`
-	Out  io.Writer `yaml:"-"`
+	Noop bool `yaml:"-"`
+	// MustWrite lets Noop fail when this process may not write to the directory of a target.
+	MustWrite bool      `yaml:"-"`
+	Out       io.Writer `yaml:"-"`
 }
 
 // TLS names PEM files. Empty ones mean the system's CAs, and no client

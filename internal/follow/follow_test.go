@@ -219,6 +219,17 @@ func TestNoopPrintsADiffAndChangesNothing(t *testing.T) {
 	assert.Empty(t, w.read("cache/state.json"))
 }
 
+func TestNoopFailsWhereTheServiceWould(t *testing.T) {
+	w := newWorld(t)
+	target := w.target()
+	target.Path = filepath.Join(t.TempDir(), "missing", "web.conf")
+	w.write("web.tmpl", "text\n")
+	w.put(w.render(1, "db1"))
+	cfg := w.config(target)
+	cfg.Noop, cfg.Out = true, &strings.Builder{}
+	assert.ErrorContains(t, follow.Run(t.Context(), cfg, w.logger()), "make the directory "+filepath.Dir(target.Path))
+}
+
 func TestOnChange(t *testing.T) {
 	w := newWorld(t)
 	cfg := w.config()

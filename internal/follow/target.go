@@ -120,7 +120,27 @@ func (t *target) preview(ctx context.Context, head *publish.Head, out io.Writer)
 	if err != nil {
 		return fmt.Errorf("target %s: %w", t.Path, err)
 	}
-	_, err = io.WriteString(out, unifiedDiff(t.Path, old.content, next.content))
+	if _, err = io.WriteString(out, unifiedDiff(t.Path, old.content, next.content)); err != nil {
+		return err
+	}
+	const write = 2 // W_OK of access(2)
+	dir := filepath.Dir(next.path)
+	if err := syscall.Access(dir, write); errors.Is(err, fs.ErrNotExist) || err != nil && t.cfg.MustWrite {
+		return fmt.Errorf("target %s: %w", t.Path, explainDirectory(dir, err))
+	}
+	return nil
+}
+
+// explainDirectory adds what helps to the error of a write in dir. The unit can write only to the directories that it names, and
+// only to those that exist when it starts.
+func explainDirectory(dir string, err error) error {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%w: make the directory %s, then restart failoverd-follow", err, dir)
+	case errors.Is(err, syscall.EROFS):
+		return fmt.Errorf("%w: if the unit lacks it, add ReadWritePaths=%s with \"systemctl edit failoverd-follow\"; "+
+			"then restart failoverd-follow", err, dir)
+	}
 	return err
 }
 
@@ -234,7 +254,7 @@ func (f file) stage() (*renameio.PendingFile, error) {
 	staged, err := renameio.NewPendingFile(f.path,
 		renameio.WithTempDir(filepath.Dir(f.path)), renameio.WithStaticPermissions(f.mode))
 	if err != nil {
-		return nil, err
+		return nil, explainDirectory(filepath.Dir(f.path), err)
 	}
 	_, err = staged.Write(f.content)
 	if err == nil && f.uid >= 0 && (f.uid != os.Geteuid() || f.gid != os.Getegid()) {

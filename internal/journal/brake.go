@@ -127,6 +127,9 @@ func (s *State) skipped(index uint64, c Command) error {
 	return nil
 }
 
+// HandOver is Skipped.Action for a master or an acker that stopped without handing over.
+const HandOver topology.Action = "hand-over"
+
 // Skipped is a recovery that was due and not done.
 type Skipped struct {
 	Product string            `json:"product"`

@@ -390,7 +390,7 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 	tf, _ := p.Facts(target.Name)
 	switch {
 	case p.Reusable(target.Name):
-		say("%s was rebuilt a moment ago and would use GTIDs that it used before: wait until they are taken out of use", target.Name)
+		say("%s was rewound or rebuilt a moment ago and would use GTIDs that it used before: wait until they are taken out of use", target.Name)
 	case target.Standing != topology.In:
 		say("%s is %s: %s", target.Name, target.Standing, target.Why)
 	case !p.Up(target.Name) || tf == nil:

@@ -40,7 +40,7 @@ func Guard(ctx context.Context, dataDir string, leader Leader, logger hclog.Logg
 		ask := next
 		next = api.GuardRequest{}
 		var reply api.GuardReply
-		uuid, err := serverUUID(dataDir) // a copy of another server's data brings a new one
+		uuid, err := ServerUUID(dataDir) // a copy of another server's data brings a new one
 		if err == nil {
 			ask.UUID = uuid
 			reply, err = leader.Guard(ctx, ask)

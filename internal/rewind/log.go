@@ -39,7 +39,7 @@ func Open(dataDir, base string) (*Log, error) {
 	if !filepath.IsAbs(base) {
 		base = filepath.Join(dataDir, base)
 	}
-	uuid, err := serverUUID(dataDir)
+	uuid, err := ServerUUID(dataDir)
 	if err != nil {
 		return nil, err
 	}
@@ -199,8 +199,8 @@ func (l *Log) each(from int64, do func(at int64, raw []byte) error) error {
 	return nil
 }
 
-// serverUUID reads what the server calls itself.
-func serverUUID(dataDir string) (string, error) {
+// ServerUUID reads what the server calls itself.
+func ServerUUID(dataDir string) (string, error) {
 	path := filepath.Join(dataDir, "auto.cnf")
 	text, err := os.ReadFile(path)
 	if err != nil {

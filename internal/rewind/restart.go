@@ -91,7 +91,7 @@ func (r *Restarter) Run(ctx context.Context) {
 
 // ask sends the report, and has a new order confirmed. The result is Confirmed only when the order may be carried out at once.
 func (r *Restarter) ask(ctx context.Context, report api.RestartReport) (order api.RestartOrder, err error) {
-	if report.UUID, err = serverUUID(r.DataDir); err != nil {
+	if report.UUID, err = ServerUUID(r.DataDir); err != nil {
 		return order, err
 	}
 	order, err = r.Leader.ReportRestart(ctx, report)

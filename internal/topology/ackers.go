@@ -41,7 +41,7 @@ func (p Policy) WantsAcker(seat Seat) bool {
 
 // wanted says whether the server should be in the acker set.
 func (p *Assessment) wanted(s Server) bool {
-	return s.Standing == In && s.Name != p.master.Name && p.Chain.Policy.WantsAcker(s.Seat) && p.mayAck(s.Name)
+	return s.Standing == In && s.Name != p.master.Name && p.Chain.Policy.WantsAcker(s.Seat) && p.mayAck(s.Name) && !p.IsStopping(s.Name)
 }
 
 // mayAck says that no requirement keeps the server from acknowledging.

@@ -12,9 +12,7 @@ const candidateTimeout = Duration(time.Minute)
 
 // raisable is the best slave that could take the candidate's seat now.
 func (p *Assessment) raisable(rule RuleName) (Server, bool) {
-	return p.Chain.bestSlave(p.master, func(s Server) bool {
-		return p.ready(s) && !p.seen[s.Name].broken() && p.Barred(s.Name, commits) == nil && !p.rests(rule, s.Name)
-	})
+	return p.Chain.bestSlave(p.master, func(s Server) bool { return p.mayBeCandidate(s) && !p.rests(rule, s.Name) })
 }
 
 func candidateLost(p *Assessment) (found, bool) {
@@ -72,8 +70,8 @@ func gtidsReusable(p *Assessment) (found, bool) {
 		}) {
 			continue // a server that has them too must be rebuilt first
 		}
-		return found{server: s.Name, why: fmt.Sprintf("%s was rebuilt, and as master would give %d GTIDs again that stood for its errant "+
-			"transactions", s.Name, set.Count())}, true
+		return found{server: s.Name, why: fmt.Sprintf("%s was rewound or rebuilt, and as master would give %d GTIDs again that stood for "+
+			"its errant transactions", s.Name, set.Count())}, true
 	}
 	return found{}, false
 }

@@ -27,7 +27,13 @@ type DumpServices interface {
 	Backups(product string, now time.Time) topology.Backups
 }
 
-// noAgents stands for both until SetAgents is called.
+// Stops are the servers that have announced their stop to this watcher.
+type Stops interface {
+	// Stopping is topology.Case.Stopping.
+	Stopping(product string) map[string]string
+}
+
+// noAgents stands for all of these until SetAgents is called.
 type noAgents struct{}
 
 func (noAgents) Guarded(topology.Chain) []string { return nil }
@@ -38,8 +44,14 @@ func (noAgents) Kill(context.Context, topology.Server, string) error { return er
 
 func (noAgents) Backups(string, time.Time) topology.Backups { return topology.Backups{} }
 
+func (noAgents) Stopping(string) map[string]string { return nil }
+
 // SetAgents tells the watcher of those who act for it on other hosts. Call it before Run and Case.
-func (w *Watcher) SetAgents(guards Guards, dumps DumpServices) { w.guards, w.dumps = guards, dumps }
+func (w *Watcher) SetAgents(guards Guards, dumps DumpServices, stops Stops) {
+	w.guards, w.dumps, w.stops = guards, dumps, stops
+}
+
+func (a *around) Stopping(product string) map[string]string { return a.w.stops.Stopping(product) }
 
 func (a *around) Guarded(chain topology.Chain) []string { return a.w.guards.Guarded(chain) }
 

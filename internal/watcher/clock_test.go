@@ -54,6 +54,8 @@ func (s *stillLife) Guarded(topology.Chain) []string { return s.c.Guarded }
 
 func (s *stillLife) GuardFaults(topology.Chain) promote.GuardFaults { return nil }
 
+func (s *stillLife) Stopping(string) map[string]string { return s.c.Stopping }
+
 func (s *stillLife) Backups(string) topology.Backups { return s.c.Backups }
 
 func (s *stillLife) Watchers() int { return s.c.Watchers }

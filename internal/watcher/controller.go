@@ -34,6 +34,8 @@ type Environment interface {
 	GuardFaults(chain topology.Chain) promote.GuardFaults
 	// Backups is what the product's dump service reported.
 	Backups(product string) topology.Backups
+	// Stopping is topology.Case.Stopping.
+	Stopping(product string) map[string]string
 	// Propose commits a command. Errors: journal.ErrStale when the state changed in the meantime
 	// and nothing changed; others mean that the outcome is unknown.
 	Propose(ctx context.Context, c journal.Command) error
@@ -301,6 +303,7 @@ func Gather(ctx context.Context, around Environment, p journal.Product, anew boo
 		Now:       around.Now(),
 		Published: p.Chain.Mode != topology.Auto || around.Published(p.Chain),
 		Guarded:   around.Guarded(p.Chain),
+		Stopping:  around.Stopping(p.Chain.Product),
 		Backups:   around.Backups(p.Chain.Product),
 	}
 	c.Refilling = c.BeingRestored()

@@ -83,6 +83,7 @@ type Watcher struct {
 	stalls    *stall.Detector
 	guards    Guards
 	dumps     DumpServices
+	stops     Stops
 
 	failovers  sync.Mutex // held while one is proposed
 	announcing *semaphore.Weighted
@@ -128,7 +129,7 @@ func New(cfg Config) *Watcher {
 	w.marks = marks{machine: w.machine, propose: w.Propose, together: func() bool {
 		return cfg.MarksTogether != nil && cfg.MarksTogether(cfg.Peers.Others())
 	}}
-	w.SetAgents(noAgents{}, noAgents{})
+	w.SetAgents(noAgents{}, noAgents{}, noAgents{})
 	w.stalls = stall.New()
 	w.probers = newProbers(cfg.ID, monitoredProbes(w.stalls, cfg.Dial), w.wake)
 	w.probers.pace.told = w.slowed

@@ -17,6 +17,6 @@ func (h *handler) reportRestore(_ context.Context, c *call, ask wire.Refilling) 
 	return api.Ack{OK: true}, h.Control.ReportRestore(c.product(), ask)
 }
 
-func (h *handler) requestSnapshot(_ context.Context, c *call, _ struct{}) (any, error) {
-	return h.Control.RequestSnapshot(c.product())
+func (h *handler) requestSnapshot(ctx context.Context, c *call, _ struct{}) (any, error) {
+	return h.Control.RequestSnapshot(ctx, c.product())
 }

@@ -3,7 +3,9 @@ package serve
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 
 	"github.com/hashicorp/go-hclog"
@@ -61,8 +63,11 @@ func Prepare(ctx context.Context, cfg config.Config) (*Service, error) {
 // readKeys reads the key that signs the published config, and the trusted public keys.
 func (p *Service) readKeys(signing config.Signing) error {
 	pem, err := textfile.Read(signing.Key)
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("signing.key: %w; \"failoverd key generate\" makes one", err)
+	}
+	if err != nil {
+		return fmt.Errorf("signing.key: %w", err)
 	}
 	if p.key, err = publish.ParsePrivateKey(pem); err != nil {
 		return fmt.Errorf("signing.key %s: %w", signing.Key, err)

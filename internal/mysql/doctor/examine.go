@@ -210,7 +210,7 @@ func readServer(ctx context.Context, at position, c mysql.Credentials, by *conn.
 		if e.Inspection, err = mysql.Inspect(ctx, by, cn, dropInMarkersSQL, namedHostsSQL); err != nil {
 			return err
 		}
-		_ = cn.QueryRowContext(ctx, dropInMarkersSQL).Scan(&e.stopsClosed, &e.rewinds) // an account that may not read it sees no mark
+		e.dropIns = readDropIns(ctx, cn)
 		if e.named.unasked = by.Login.Account != c.Control; !e.named.unasked {
 			e.named = readNamedHosts(ctx, cn)
 		}

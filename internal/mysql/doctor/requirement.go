@@ -12,11 +12,8 @@ import (
 // serverState is everything that doctor has read from one server.
 type serverState struct {
 	mysql.Inspection
-	place position
-	// stopsClosed means that the systemd drop-in that makes mysqld read-only before a stop has left its marker row.
-	stopsClosed bool
-	// rewinds says that "failoverd rewind" ran before the server started.
-	rewinds bool
+	place   position
+	dropIns dropIns
 	// probe is the account that writes heartbeats, without its password.
 	probe mysql.Account
 	// heartbeat is why the probe account cannot write heartbeats, nil when it can or need not.
@@ -90,9 +87,11 @@ func (e *serverState) refine(name string, f Finding) Finding {
 	case "boots-unarmed":
 		return e.checkNextStart(f, "rpl_semi_sync_replica_enabled")
 	case "stops-closed":
-		return e.checkDropIn(name, e.stopsClosed, "mysqld is made read-only before it stops", "mysqld is not made read-only before it stops")
+		return e.dropIns.stopFinding(*at, name)
+	case "hands-over":
+		return e.dropIns.handOverFinding(*at, name)
 	case "rewinds":
-		return e.checkDropIn(name, e.rewinds, `"failoverd rewind" ran before mysqld started`, `mysqld started without "failoverd rewind"`)
+		return e.dropIns.rewindFinding(*at, name)
 	case "applier-dependencies":
 		if tracking, exists := e.Boot["binlog_transaction_dependency_tracking"]; exists && tracking.Now == "COMMIT_ORDER" {
 			return at.unmet(name, "binlog_transaction_dependency_tracking = "+tracking.Now)
@@ -141,18 +140,6 @@ func (e *serverState) checkRelayLogRecovery(f Finding) Finding {
 		mend = "RESET PERSIST " + variable
 	}
 	return e.place.unmet(f.Requirement, f.Found+", at the next start "+next).withRemedy(mend)
-}
-
-// checkDropIn returns the finding for the named requirement that a systemd drop-in is installed. Async chains need none and pass.
-// there says whether the drop-in was detected. The finding's text is the argument "with" if it was, and "without" if not.
-func (e *serverState) checkDropIn(name string, there bool, with, without string) Finding {
-	switch {
-	case e.place.chain.Policy.Durability == topology.Async:
-		return e.place.met(name, "commits do not wait for another server")
-	case there:
-		return e.place.met(name, with)
-	}
-	return e.place.unmet(name, without)
 }
 
 // checkHeartbeatTable checks that the probe account can write to the heartbeat table, if the policy turns such test writes on.

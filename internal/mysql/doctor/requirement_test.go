@@ -31,11 +31,11 @@ func judged(e serverState) []Finding {
 func TestEveryFindingHasARowAndEveryRowIsChecked(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
-	used := map[string]bool{FirstCopy: true, Errant: true}
+	used := map[string]bool{FirstCopy: true, Errant: true, "guard": true} // only the leader knows of guards: package control checks that
 	for _, account := range []string{"probe-account", controlAccount, replicationAccount} {
 		used[account], used[account+"-expiry"] = true, true
 	}
-	for _, f := range judged(serverState{Inspection: mysql.Inspection{PreparedXAKnown: true}}) {
+	for _, f := range judged(serverState{Inspection: mysql.Inspection{PreparedXAKnown: true}, dropIns: dropIns{marks: []string{markStop}}}) {
 		used[f.Requirement] = true
 	}
 	named := regexp.MustCompile(`(?:\.(?:met|unmet|warning)\(|Warning\{(?:Check: )?)"([a-z-]+)"`)

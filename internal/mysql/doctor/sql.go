@@ -6,8 +6,10 @@ const (
 	versionSQL = `SELECT VERSION()`
 
 	// dropInMarkersSQL looks for the marker rows that the systemd drop-ins deploy/mysqld-stop.conf and mysqld-rewind.conf insert.
+	// It also reads the socket of a mysqld that has the temporary init file and socket which Debian's postinst gives to its own.
 	// Any version. Privilege: SELECT on performance_schema.
-	dropInMarkersSQL = `SELECT SUM(USER = 'failoverd-stop') > 0, SUM(USER = 'failoverd-rewind') > 0 FROM performance_schema.setup_actors`
+	dropInMarkersSQL = `SELECT GROUP_CONCAT(USER), IF(@@GLOBAL.init_file LIKE '%/mysql-files/tmp.%', @@GLOBAL.socket, NULL) ` +
+		`FROM performance_schema.setup_actors WHERE USER LIKE 'failoverd-%'`
 
 	// ownAccountSQL shows the definition of the session's own account, which needs no privilege. 8.0.
 	ownAccountSQL = `SHOW CREATE USER CURRENT_USER()`

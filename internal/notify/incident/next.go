@@ -107,6 +107,9 @@ func (f *Follow) begin(c condition, at time.Time, with journal.News) []journal.N
 
 // ofEntry is what an entry of the history ends, or began and ended before anybody looked.
 func (f *Follow) ofEntry(s *journal.State, e journal.Entry) []journal.News {
+	if e.What == string(journal.HandOver) { // what the stop does to writes is told by itself
+		return nil
+	}
 	missed := e.Result == journal.ResultSkipped && e.What == string(promote.Switchover) // it was scheduled
 	if e.Result == journal.ResultSkipped && !missed {
 		c := condition{about: e.Product + "/skipped/" + string(e.Rule), kind: Skipped, product: e.Product, message: skipped(e)}

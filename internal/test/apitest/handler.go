@@ -1,6 +1,7 @@
 package apitest
 
 import (
+	"context"
 	"net/http"
 	"time"
 
@@ -35,11 +36,22 @@ type Options struct {
 
 // NewService returns the service that decides on the requests to w.
 func NewService(w Watcher, o Options) *control.Service {
-	cfg := control.Config{Clock: control.WallClock(o.now()), Cluster: w, Doctor: w, Verifier: &verify.Service{}, Publishable: o.Publishable}
+	cfg := control.Config{Clock: hurried{o.now()}, Cluster: w, Doctor: w, Verifier: &verify.Service{}, Publishable: o.Publishable}
 	if o.Feed != nil {
 		cfg.Feed = o.Feed
 	}
 	return control.New(w, cfg)
+}
+
+// hurried is a clock that skips the short pauses of a poll, so that a wait for a client that never comes takes no time.
+type hurried struct{ control.WallClock }
+
+// Await implements control.Clock.
+func (c hurried) Await(ctx context.Context, timeout time.Duration, until control.Condition) bool {
+	if timeout <= 100*time.Millisecond {
+		timeout = 0
+	}
+	return c.WallClock.Await(ctx, timeout, until)
 }
 
 // NewHandler returns the API of w.

@@ -23,6 +23,7 @@ var arrows = map[string][]string{
 	"host/retry":    {},
 	"host/stall":    {},
 	"host/owned":    {},
+	"host/systemd":  {},
 	"mysql/sqltext": {},
 	"host/process":  {},
 	"follow": {"publish", "object", "host/textfile", "host/process", "host/config", "follow/source", "follow/wire",

@@ -28,6 +28,11 @@ func (x *simWatcher) Backups(product string) topology.Backups {
 	return x.service.DumpServices.Backups(product, x.Now())
 }
 
+// Stopping implements watcher.Environment.
+func (x *simWatcher) Stopping(product string) map[string]string {
+	return x.service.Stops.Stopping(product)
+}
+
 // noDonor has a replica come back with an empty disk while all other hosts are lost. They return before, during or after
 // its restore.
 func noDonor(w *World) func() {

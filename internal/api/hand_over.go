@@ -1,0 +1,25 @@
+package api
+
+import "context"
+
+// HandOverRequest tells the leader that a mysqld is about to be stopped.
+type HandOverRequest struct {
+	// UUID is the server's.
+	UUID string `json:"uuid"`
+}
+
+// HandOverReply says what became of the duties of a server that is about to be stopped. It may stop after any reply.
+type HandOverReply struct {
+	Product string `json:"product,omitempty"`
+	Server  string `json:"server,omitempty"`
+	// Done describes the plans that were carried out for this stop.
+	Done []string `json:"done,omitempty"`
+	// Free says that the server is neither the master nor an acker now. If it still is, Why has the reason.
+	Free bool   `json:"free"`
+	Why  string `json:"why,omitempty"`
+}
+
+// HandOver asks the leader to free a server of its duties before it stops, and waits for the result. Asking twice is harmless.
+func (c *Client) HandOver(ctx context.Context, ask HandOverRequest) (HandOverReply, error) {
+	return call[HandOverReply](ctx, c, "/v1/hand-over", ask, false)
+}

@@ -1,0 +1,81 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const (
+	// guardSilentAfter is more than a guard rests between two polls.
+	guardSilentAfter = 1500 * time.Millisecond
+	// guardsArrive is how long guards may take to find a new leader: a poll at the old one has to end first.
+	guardsArrive = GuardPoll + guardSilentAfter
+)
+
+// guardFindings says of each reachable server whether its guard polls. Only the leader knows that: elsewhere there are none.
+func (s *Service) guardFindings(ctx context.Context, chain topology.Chain, reachable map[string]topology.Facts) (found []api.Finding) {
+	if len(reachable) == 0 || chain.Policy.Durability != topology.SemiSync || s.watcher.Confirm(ctx) != nil {
+		return nil
+	}
+	servers := slices.DeleteFunc(slices.Clone(chain.Servers), func(server topology.Server) bool {
+		_, ok := reachable[server.Name]
+		return !ok
+	})
+	s.pollUntil(ctx, guardsArrive-s.term.age(s.cluster.Term(), s.clock.Now()), func() bool {
+		return !slices.ContainsFunc(servers, func(server topology.Server) bool {
+			silence, known := s.Guards.silence(server)
+			return !known || silence >= guardSilentAfter
+		})
+	})
+	r := topology.RequirementNamed("guard")
+	for _, server := range servers {
+		f := api.Finding{Product: chain.Product, Server: server.Name, Check: r.Name, Level: api.LevelWarn, Fix: r.Mend}
+		switch silence, known := s.Guards.silence(server); {
+		case !known:
+			f.Found = "no guard has reported to the leader"
+		case silence >= guardSilentAfter:
+			f.Found = fmt.Sprintf("its guard has been silent for %s", silence.Round(time.Second))
+		default:
+			f.Found, f.Level, f.Fix = "its guard is connected to the leader", api.LevelOK, ""
+		}
+		if f.Text = f.Found; f.Level != api.LevelOK {
+			f.Text += ": " + r.Why
+		}
+		found = append(found, f)
+	}
+	return found
+}
+
+// silence returns how long ago the server's guard polled last, and false if it never did.
+func (g *Guards) silence(server topology.Server) (time.Duration, bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	guard := g.byAddr[server.Addr()]
+	if guard == nil || guard.polls > 0 {
+		return 0, guard != nil
+	}
+	return g.clock.Now().Sub(guard.seen), true
+}
+
+// termAge tells how long a Raft term has lasted at least.
+type termAge struct {
+	mu    sync.Mutex
+	term  uint64
+	since time.Time
+}
+
+// age returns the time since the first call with this term.
+func (t *termAge) age(term uint64, now time.Time) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.term != term || t.since.IsZero() {
+		t.term, t.since = term, now
+	}
+	return now.Sub(t.since)
+}

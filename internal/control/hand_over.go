@@ -1,0 +1,164 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const (
+	// HandOverTimeout is how long the stop of a server is held up at most.
+	HandOverTimeout = 20 * time.Second
+	// maxHandOverPlans is enough for a new candidate, a switchover and a new acker, and ends a hand-over that goes in circles.
+	maxHandOverPlans = 5
+)
+
+// HandOver frees a server of its duties before mysqld stops: a master hands over by a switchover, and an acker is replaced.
+// It answers within HandOverTimeout. If writes still depend on the server then, the reply and the history say why.
+func (s *Service) HandOver(ctx context.Context, by Caller, ask api.HandOverRequest) (api.HandOverReply, error) {
+	p, server, err := s.callingServer(by, ask.UUID)
+	if err != nil {
+		return api.HandOverReply{}, err
+	}
+	if p == nil {
+		return api.HandOverReply{}, api.Errorf(api.NotFound, "no product has a server with the UUID %q", ask.UUID)
+	}
+	h := &handOver{Service: s, by: by, product: p.Chain.Product, server: server.Name, deadline: s.clock.Now().Add(HandOverTimeout)}
+	err = h.run(ctx)
+	reply := api.HandOverReply{Product: h.product, Server: h.server, Done: h.done, Free: err == nil}
+	refusal, refused := errors.AsType[promote.Refusal](err)
+	if !refused {
+		return reply, err
+	}
+	reply.Why = refusal.Error()
+	return reply, s.commit(ctx, by, journal.Command{Skipped: &journal.Skipped{Product: h.product, Action: journal.HandOver,
+		Rule: topology.RuleOperator, Why: h.server + " is being stopped", Because: truncate(reply.Why)}})
+}
+
+// handOver is one call of Service.HandOver.
+type handOver struct {
+	*Service
+	by              Caller
+	product, server string
+	deadline        time.Time
+	done            []string
+}
+
+func (h *handOver) left() time.Duration { return h.deadline.Sub(h.clock.Now()) }
+
+// run carries out plans until nothing depends on the server. It returns a promote.Refusal if that cannot be reached.
+func (h *handOver) run(ctx context.Context) error {
+	live, err := h.look(ctx)
+	if err != nil {
+		return err
+	}
+	process, patience := "", time.Duration(0)
+	if facts, _ := live.Facts(h.server); facts != nil {
+		process = facts.Process
+	}
+	if server, _ := live.Chain.Server(h.server); server.Standing == topology.In || hasDuty(live.Chain, h.server) {
+		patience = h.left() // another server's hand-over may give it a duty
+	}
+	alone, answered := h.Stops.announce(ctx, h.product, h.server, process, patience)
+	defer answered()
+	for {
+		p, err := h.Product(h.product)
+		switch {
+		case err != nil:
+			return err
+		case !hasDuty(p.Chain, h.server) && (p.Open == nil || !givesDuty(p.Open.Plan, h.server)):
+			return nil
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case p.Open != nil && p.Open.Plan.Kind != promote.Rebuild: // a rebuild gives way
+			if !h.awaitPlan(ctx, h.product, p.Open.Plan.ID, h.left()) {
+				return h.unfinished(p.Open.Plan)
+			}
+		case !alone || h.left() <= 0 || len(h.done) == maxHandOverPlans:
+			return refusef("the chain did not come to rest within %s: see \"failoverd history %s\"", HandOverTimeout, h.product)
+		default:
+			if err := h.next(ctx); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// next makes the next plan and waits for its end. It returns nil also when the chain has to be looked at again.
+func (h *handOver) next(ctx context.Context) error {
+	live, err := h.look(ctx)
+	if err != nil {
+		return err
+	}
+	if h.Stops.lingers(live, h.server) {
+		h.pollUntil(ctx, pollEvery, func() bool { return false })
+		return nil
+	}
+	reply, err := h.runRequest(ctx, h.by, h.product, planRequest{plan: h.plan})
+	switch {
+	case errors.Is(err, journal.ErrStale):
+		return nil
+	case err != nil:
+		return err
+	case !h.awaitPlan(ctx, h.product, reply.Plan.ID, h.left()):
+		return h.unfinished(reply.Plan)
+	}
+	for _, e := range h.watcher.State().History {
+		if e.Plan == reply.Plan.ID && e.Result != "" && e.Result != journal.ResultDone {
+			return refusef("plan %d (%s) ended as: %s", e.Plan, planText(reply.Plan), e.Outcome)
+		}
+	}
+	h.done = append(h.done, fmt.Sprintf("plan %d (%s: %s)", reply.Plan.ID, planText(reply.Plan), reply.Plan.Why))
+	return nil
+}
+
+// plan is promote.ForStop under the brake. A brake that a person put on keeps masters in place. One that holds by itself does
+// not: it doubts the watchers' judgement, and here the server itself says that it stops.
+func (h *handOver) plan(live topology.Case) (*promote.Plan, error) {
+	if state := h.watcher.State(); live.Chain.Master() == h.server && state.BrakeAt(h.clock.Now()) == journal.BrakeOn {
+		return nil, refusef("%s put the global brake on (%s): \"failoverd brake watch\" ends that", state.Brake.Actor, state.Brake.Reason)
+	}
+	live.Stopping = h.Stops.Stopping(h.product)
+	plan, err := promote.ForStop(live, h.server, h.by.Actor)
+	if plan == nil && err == nil {
+		return nil, fmt.Errorf("%s has no duty any more: %w", h.server, journal.ErrStale)
+	}
+	return plan, err
+}
+
+// look has all watchers probe the product's servers.
+func (h *handOver) look(ctx context.Context) (*topology.Assessment, error) {
+	live, err := h.watcher.Live(ctx, h.product, true)
+	if err != nil {
+		return nil, InternalError(err)
+	}
+	live.Case.Stopping = h.Stops.Stopping(h.product)
+	return live.Case.Digest(), nil
+}
+
+func (h *handOver) unfinished(plan promote.Plan) error {
+	return refusef("plan %d (%s) did not end within %s: \"failoverd explain %s\" says what it waits for", plan.ID, planText(plan),
+		HandOverTimeout, h.product)
+}
+
+// hasDuty says that the server is the master, or that commits may wait for it.
+func hasDuty(chain topology.Chain, server string) bool {
+	return chain.Master() == server || chain.Policy.Durability == topology.SemiSync && chain.IsAcker(server)
+}
+
+// givesDuty says that the plan may make the server the master or an acker, or has steps left for it after a promotion.
+func givesDuty(plan promote.Plan, server string) bool {
+	return plan.Kind.Promotes() ||
+		slices.ContainsFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Armed && s.Server == server })
+}
+
+func refusef(format string, args ...any) error {
+	return promote.Refusal{Reasons: []string{fmt.Sprintf(format, args...)}}
+}

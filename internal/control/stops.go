@@ -1,0 +1,101 @@
+package control
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const (
+	// stopRemembered is how long a server that was allowed to stop gets no new duty, should it go on running.
+	stopRemembered = 10 * time.Second
+	// stopBegins is how long such a server may take to stop answering.
+	stopBegins = 2 * time.Second
+)
+
+// Stops tracks the servers that have announced their stop to this watcher, and lets them hand over one at a time.
+type Stops struct {
+	clock Clock
+
+	mu        sync.Mutex
+	byProduct map[string]*productStops
+	changed   chan struct{} // closed when a hand-over ends
+}
+
+type productStops struct {
+	busy     bool // a hand-over is under way
+	byServer map[string]stop
+}
+
+// stop is the announcement of one run of mysqld.
+type stop struct {
+	process  string
+	answered time.Time // zero while the server waits for the answer
+}
+
+func newStops(clock Clock) *Stops {
+	return &Stops{clock: clock, byProduct: map[string]*productStops{}, changed: make(chan struct{})}
+}
+
+// Stopping returns the processes that are about to stop, by server. It is topology.Case.Stopping.
+func (s *Stops) Stopping(product string) map[string]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var processes map[string]string
+	if of := s.byProduct[product]; of != nil {
+		for name, stop := range of.byServer {
+			if !stop.answered.IsZero() && s.clock.Now().Sub(stop.answered) >= stopRemembered {
+				delete(of.byServer, name)
+				continue
+			}
+			if processes == nil {
+				processes = map[string]string{}
+			}
+			processes[name] = stop.process
+		}
+	}
+	return processes
+}
+
+// announce notes that a process is about to stop, and waits up to timeout until no other server of the product hands over.
+// alone says whether that came about. The caller calls answered in either case.
+func (s *Stops) announce(ctx context.Context, product, server, process string, timeout time.Duration) (alone bool, answered func()) {
+	s.mu.Lock()
+	of := s.byProduct[product]
+	if of == nil {
+		of = &productStops{byServer: map[string]stop{}}
+		s.byProduct[product] = of
+	}
+	of.byServer[server] = stop{process: process}
+	s.mu.Unlock()
+	s.clock.Await(ctx, timeout, func() (bool, <-chan struct{}) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if !of.busy {
+			of.busy, alone = true, true
+		}
+		return alone, s.changed
+	})
+	return alone, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		of.byServer[server] = stop{process: process, answered: s.clock.Now()}
+		of.busy = of.busy && !alone
+		close(s.changed)
+		s.changed = make(chan struct{})
+	}
+}
+
+// lingers says that a server was allowed to stop a moment ago and still answers. A plan that counted on it would fail.
+func (s *Stops) lingers(p *topology.Assessment, except string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, stop := range s.byProduct[p.Chain.Product].byServer {
+		if name != except && !stop.answered.IsZero() && s.clock.Now().Sub(stop.answered) < stopBegins && p.IsStopping(name) && p.Up(name) {
+			return true
+		}
+	}
+	return false
+}

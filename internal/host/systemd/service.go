@@ -1,0 +1,113 @@
+// Package systemd reads what a service's unit says, and runs a command as that service would run.
+package systemd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/unit"
+)
+
+// Service is an installed service with its drop-ins.
+type Service struct {
+	Name string
+	// Command is its ExecStart=.
+	Command []string
+	// settings are those of the section [Service] that shape the process: user, credentials, environment, limits, sandbox.
+	settings []*unit.UnitOption
+}
+
+// ErrNoService means that the machine does not run systemd, or has no such unit.
+var ErrNoService = errors.New("systemd has no such service")
+
+// trialVariable is set in the environment of a command that Service.Try runs. It holds the service's name.
+const trialVariable = "FAILOVERD_TRIAL_OF"
+
+// InTrial reports whether this process was started by Service.Try.
+func InTrial() bool { return os.Getenv(trialVariable) != "" }
+
+// Load reads the unit of a service, such as "failoverd-watcher", from disk.
+func Load(ctx context.Context, name string) (Service, error) {
+	if _, err := os.Stat("/run/systemd/system"); err != nil { // sd_booted(3)
+		return Service{}, ErrNoService
+	}
+	text, err := exec.CommandContext(ctx, "systemctl", "cat", name+".service").Output()
+	if err != nil {
+		return Service{}, fmt.Errorf("%w: %w", ErrNoService, err)
+	}
+	return parse(name, text)
+}
+
+// supervision are the beginnings of the settings that say how a service is started, watched and stopped.
+var supervision = []string{"Type", "Exec", "Restart", "Watchdog", "NotifyAccess", "Timeout", "PIDFile", "RemainAfterExit", "Standard"}
+
+func parse(name string, text []byte) (Service, error) {
+	options, err := unit.DeserializeOptions(bytes.NewReader(text))
+	if err != nil {
+		return Service{}, fmt.Errorf("the unit of %s: %w", name, err)
+	}
+	s := Service{Name: name}
+	for _, o := range options {
+		o.Value = strings.ReplaceAll(o.Value, "\\\n", " ")
+		switch {
+		case o.Section != "Service":
+		case o.Name == "ExecStart":
+			s.Command = strings.Fields(o.Value)
+		case !slices.ContainsFunc(supervision, func(start string) bool { return strings.HasPrefix(o.Name, start) }):
+			s.settings = append(s.settings, o)
+		}
+	}
+	return s, nil
+}
+
+// CanTry returns nil if this process can call Try, and else the reason.
+func CanTry() error {
+	if os.Geteuid() != 0 {
+		return errors.New("only root can do that")
+	}
+	if _, err := os.Stat("/run/dbus/system_bus_socket"); err != nil {
+		return errors.New("systemd-run needs D-Bus, which does not run here")
+	}
+	return nil
+}
+
+// Try runs the service's command with further arguments in a transient unit with the service's settings, and returns its exit
+// code. The service itself is not touched. The transient unit is stopped when ctx ends.
+func (s Service) Try(ctx context.Context, args []string, stdout, stderr io.Writer) (code int, err error) {
+	name := fmt.Sprintf("%s-check-%d.service", s.Name, os.Getpid())
+	cmd := exec.CommandContext(ctx, "systemd-run", s.trial(name, args)...)
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdout, stderr, time.Second
+	err = cmd.Run()
+	if ctx.Err() != nil {
+		stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		defer cancel()
+		_ = exec.CommandContext(stopping, "systemctl", "stop", "--no-block", name).Run() // it may have ended
+		return 0, ctx.Err()
+	}
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return exit.ExitCode(), nil
+	}
+	return 0, err
+}
+
+// trial returns the arguments of systemd-run for the transient unit with this name.
+func (s Service) trial(name string, args []string) []string {
+	// systemd-run resolves no specifiers. Credentials belong to the transient unit, everything else to the service.
+	specifiers := strings.NewReplacer("%%", "%", "/run/credentials/%n", "/run/credentials/"+name, "%d", "/run/credentials/"+name,
+		"/run/credentials/"+s.Name+".service", "/run/credentials/"+name, "%n", s.Name+".service", "%N", s.Name, "%p", s.Name,
+		"%E", "/etc", "%S", "/var/lib", "%t", "/run")
+	out := []string{"--quiet", "--pipe", "--wait", "--collect", "--unit=" + name, "--setenv=" + trialVariable + "=" + s.Name}
+	for _, o := range s.settings {
+		out = append(out, "--property="+o.Name+"="+specifiers.Replace(o.Value))
+	}
+	out = append(out, "--property=RuntimeDirectoryPreserve=yes", "--") // the service may have its sockets there
+	return slices.Concat(out, s.Command, args)
+}

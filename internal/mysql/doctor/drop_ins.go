@@ -1,0 +1,89 @@
+package doctor
+
+import (
+	"context"
+	"database/sql"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// The marks that deploy/mysqld-stop.conf and mysqld-rewind.conf leave in a running mysqld.
+const (
+	// markStop says that mysqld is made read-only before it stops. markHandOver says that it can hand over first.
+	markStop, markHandOver = "failoverd-stop", "failoverd-hand-over"
+	// markRewind says that "failoverd rewind" ran. The first drop-in set it always.
+	markRewind = "failoverd-rewind"
+	// markStop2 and markRewind2 say that the drop-in is not the first one.
+	markStop2, markRewind2 = "failoverd-stop-2", "failoverd-rewind-2"
+)
+
+// dropIns is what a mysqld shows of how it was started.
+type dropIns struct {
+	marks []string
+	// packageSocket is the socket of a mysqld that the postinst of a package started for itself. It is empty for any other.
+	packageSocket string
+}
+
+// readDropIns reads the marks. An account that may not read them sees none.
+func readDropIns(ctx context.Context, cn *sql.Conn) dropIns {
+	var marks, socket sql.NullString
+	_ = cn.QueryRowContext(ctx, dropInMarkersSQL).Scan(&marks, &socket)
+	return dropIns{marks: strings.Split(marks.String, ","), packageSocket: socket.String}
+}
+
+func (d dropIns) has(mark string) bool { return slices.Contains(d.marks, mark) }
+
+const (
+	notWaiting = "commits do not wait for another server"
+	reloadUnit = "systemctl reload mysql"
+	outOfUnit  = `the drop-in is missing, or mysqld runs outside its unit ("systemctl status mysql" tells)`
+)
+
+// stopFinding says whether a stop is safe.
+func (d dropIns) stopFinding(at position, name string) Finding {
+	switch {
+	case d.packageSocket != "":
+		f := at.unmet(name, "this mysqld runs outside its unit: the upgrade of a package started it, and waits for it")
+		f.Level = Fail
+		return f.withRemedy("if it is the master, switch over first; then: mysqladmin --socket=" + d.packageSocket + " shutdown")
+	case at.chain.Policy.Durability == topology.Async:
+		return at.met(name, notWaiting)
+	case !d.has(markStop):
+		return at.unmet(name, "mysqld is not made read-only before it stops: "+outOfUnit)
+	}
+	return at.met(name, "mysqld is made read-only before it stops")
+}
+
+// handOverFinding says whether a stop hands over. There is none while stopFinding asks for the drop-in.
+func (d dropIns) handOverFinding(at position, name string) Finding {
+	switch {
+	case !d.has(markStop) && at.chain.Policy.Durability != topology.Async:
+		return Finding{}
+	case !d.has(markStop):
+		return at.unmet(name, "a stop does not hand over: "+outOfUnit)
+	case !d.has(markStop2):
+		return at.unmet(name, "the drop-in for stops is outdated: a stop is safe, but does not hand over")
+	case !d.has(markHandOver):
+		return at.unmet(name, "the drop-in found no /etc/failoverd/guard.env, or no failoverd in its PATH").
+			withRemedy("write the file as deploy/mysqld-rewind.conf shows, install the program, then: " + reloadUnit)
+	}
+	return at.met(name, "a stop asks the watchers for a hand-over")
+}
+
+// rewindFinding says whether "failoverd rewind" did its work before this mysqld started.
+func (d dropIns) rewindFinding(at position, name string) Finding {
+	switch ran, current := d.has(markRewind), d.has(markRewind2); {
+	case at.chain.Policy.Durability == topology.Async:
+		return at.met(name, notWaiting)
+	case ran && current:
+		return at.met(name, `"failoverd rewind" read the binary log and asked the watchers before mysqld started`)
+	case ran:
+		return at.unmet(name, `mysqld started with an outdated drop-in, which does not tell whether "failoverd rewind" ran`)
+	case current:
+		return at.unmet(name, `"failoverd rewind" was not run before mysqld started, could not read the binary log, or reached no watcher`).
+			withRemedy(`"journalctl -u mysql" has the reason, and "failoverd rewind --dry-run" tries it; it takes effect at the next start`)
+	}
+	return at.unmet(name, `mysqld started without "failoverd rewind"`)
+}

@@ -1,0 +1,55 @@
+package rewind
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+)
+
+func TestThePlaceIsThatOfTheOptionFiles(t *testing.T) {
+	for options, want := range map[string]Place{
+		"": {"/var/lib/mysql", "binlog"},
+		"--datadir=/srv/my data\n--log_bin=old\n--log-bin=/var/log/mysql/mysql-bin.log\n": {"/srv/my data", "/var/log/mysql/mysql-bin"},
+		"--loose-log-bin\n--log_bin_trust_function_creators=1\n":                          {"/var/lib/mysql", "db1-bin"},
+	} {
+		assert.Equal(t, want, placeIn(options, "db1"))
+	}
+}
+
+type unreachable struct{}
+
+func (unreachable) Rewind(context.Context, api.RewindRequest) (api.RewindReply, error) {
+	return api.RewindReply{}, api.ErrUnreachable
+}
+
+func TestOnlyARunThatReadTheLogAndGotAnAnswerCounts(t *testing.T) {
+	there := answers(func(api.RewindRequest) api.RewindReply { return api.RewindReply{Why: "it is the master"} })
+	for name, c := range map[string]struct {
+		logBin         string
+		watchers       Watchers
+		cloned, counts bool
+	}{
+		"read and answered":      {"binlog", there, false, true},
+		"another log_bin":        {"mysql-bin", there, false, false},
+		"no watcher":             {"binlog", unreachable{}, false, false},
+		"a clone has no log":     {"gone", there, true, true},
+		"a clone and no watcher": {"gone", unreachable{}, true, false},
+	} {
+		dir, _, _ := killed(t)
+		if c.cloned {
+			require.NoError(t, os.MkdirAll(filepath.Join(dir, "#clone", "#replace_files"), 0o700))
+		}
+		counts := false
+		require.NoError(t, Run(t.Context(), Options{DataDir: dir, LogBin: c.logBin, Wait: 10 * time.Millisecond,
+			Answered: func() { counts = true }}, c.watchers, io.Discard))
+		assert.Equal(t, c.counts, counts, name)
+	}
+}

@@ -1,0 +1,22 @@
+package topology
+
+// IsStopping says that this run of the server's mysqld has announced its stop. Such a server is given no new duty.
+func (p *Assessment) IsStopping(name string) bool {
+	process, announced := p.Stopping[name]
+	s := p.seen[name]
+	return announced && s != nil && s.facts != nil && s.facts.Process == process
+}
+
+// BetterCandidate returns the slave that should take the candidate's seat before a switchover, if the candidate cannot
+// take over now and that slave can.
+func (p *Assessment) BetterCandidate() (Server, bool) {
+	if candidate, ok := p.Chain.At(Candidate); !ok || p.mayBeCandidate(candidate) {
+		return Server{}, false
+	}
+	return p.Chain.bestSlave(p.master, p.mayBeCandidate)
+}
+
+// mayBeCandidate says that the replica is up to date, applies what it receives, and meets the requirements of a master.
+func (p *Assessment) mayBeCandidate(s Server) bool {
+	return p.ready(s) && !p.seen[s.Name].broken() && p.Barred(s.Name, commits) == nil
+}
