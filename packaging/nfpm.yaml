@@ -19,7 +19,7 @@ recommends: [ca-certificates]
 
 contents:
   - {src: failoverd, dst: /usr/bin/failoverd, file_info: {mode: 0755}}
-  - {src: systemd/*.service, dst: /usr/lib/systemd/system/}
+  - {src: "systemd/*.{service,timer}", dst: /usr/lib/systemd/system/}
   - {src: systemd/failoverd.sysusers.conf, dst: /usr/lib/sysusers.d/failoverd.conf}
   - {src: man/*.gz, dst: /usr/share/man/man1/}
   - {src: completions/failoverd.bash, dst: /usr/share/bash-completion/completions/failoverd}
@@ -30,6 +30,12 @@ contents:
   - {src: packaging/changelog.gz, dst: /usr/share/doc/failoverd/changelog.gz, packager: deb}
   - {src: packaging/deb/lintian-overrides, dst: /usr/share/lintian/overrides/failoverd, packager: deb}
   - {src: deploy, dst: /usr/share/doc/failoverd/examples, type: tree}
+  # The manual. Its pages link to the examples as deploy/.
+  - {src: docs, dst: /usr/share/doc/failoverd/docs, type: tree}
+  - {src: "*.md", dst: /usr/share/doc/failoverd/}
+  - {src: examples, dst: /usr/share/doc/failoverd/deploy, type: symlink}
+  - {src: packaging/deb/before-dpkg, dst: /usr/libexec/failoverd/before-dpkg, file_info: {mode: 0755}, packager: deb}
+  - {src: packaging/deb/dpkg.cfg, dst: /etc/dpkg/dpkg.cfg.d/failoverd, type: config|noreplace, packager: deb}
   # The configuration itself is made by people or by their tools. The package has no file of its name, so that an
   # upgrade never asks about it.
   - {src: packaging/README, dst: /etc/failoverd/README, type: config|noreplace}

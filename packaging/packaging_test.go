@@ -71,11 +71,11 @@ func TestPackages(t *testing.T) {
 			files = append(files, strings.TrimPrefix(path, root))
 			return err
 		}))
-		holds(t, files, "/usr/share/zsh/vendor-completions/_failoverd")
+		holds(t, files, "/usr/share/zsh/vendor-completions/_failoverd", "/usr/libexec/failoverd/before-dpkg")
 		conffiles, err := os.ReadFile(filepath.Join(control, "conffiles"))
 		require.NoError(t, err)
-		assert.Equal(t, "/etc/failoverd/README\n/etc/needrestart/conf.d/failoverd.conf\n", string(conffiles),
-			"no upgrade asks about what a person wrote")
+		assert.Equal(t, "/etc/dpkg/dpkg.cfg.d/failoverd\n/etc/failoverd/README\n/etc/needrestart/conf.d/failoverd.conf\n",
+			string(conffiles), "no upgrade asks about what a person wrote")
 		for _, script := range []string{"postinst", "prerm", "postrm"} {
 			output(t, nil, "sh", "-n", filepath.Join(control, script))
 		}
@@ -113,7 +113,7 @@ func TestPackages(t *testing.T) {
 func holds(t *testing.T, files []string, more ...string) {
 	t.Helper()
 	want := append(more, "/usr/bin/failoverd", "/usr/lib/sysusers.d/failoverd.conf", "/etc/failoverd/secrets",
-		"/usr/share/doc/failoverd/copyright",
+		"/usr/share/doc/failoverd/copyright", "/usr/share/doc/failoverd/docs/busy-master.md", "/usr/share/doc/failoverd/GUARANTEES.md",
 		"/usr/share/man/man1/failoverd.1.gz", "/usr/share/bash-completion/completions/failoverd",
 		"/usr/share/fish/vendor_completions.d/failoverd.fish")
 	for path := range strings.Lines(output(t, nil, "git", "ls-files", "../deploy")) {
@@ -121,6 +121,8 @@ func holds(t *testing.T, files []string, more ...string) {
 		name := strings.TrimPrefix(path, "../deploy/")
 		switch {
 		case strings.HasSuffix(name, "_test.go"), strings.Contains(name, "testdata/"), strings.HasSuffix(name, ".sysusers.conf"):
+		case strings.HasSuffix(name, ".timer"):
+			want = append(want, "/usr/lib/systemd/system/"+name)
 		case strings.HasSuffix(name, ".service"):
 			want = append(want, "/usr/lib/systemd/system/"+name)
 			unit, err := os.ReadFile(path)
