@@ -13,7 +13,8 @@ mount -t tmpfs tmpfs /sys/fs/cgroup
 mount -t cgroup2 cgroup2 /sys/fs/cgroup
 mount -t tmpfs tmpfs /run
 cd "$dir/$name"
-mount -t overlay overlay -o "lowerdir=$root/$name:$root/base,upperdir=changes,workdir=work" root
+# MySQL renames directories after a clone.
+mount -t overlay overlay -o "redirect_dir=on,lowerdir=$root/$name:$root/base,upperdir=changes,workdir=work" root
 status=133 # is how systemd-nspawn reports a reboot
 while ((status == 133)); do
   find /sys/fs/cgroup -mindepth 1 -depth -type d -delete
