@@ -184,3 +184,13 @@ func TestAResumedRollingRestartLeavesRestartedServersAlone(t *testing.T) {
 	assert.Empty(t, r.Heir, "the master needs no switchover")
 	assert.Equal(t, w.r.ID, r.ID)
 }
+
+func TestNeitherAnAckerNorTheMasterHasAnOrderToRestart(t *testing.T) {
+	w := newRestarting(t)
+	w.out(RestartOrdered)
+	assert.EqualValues(t, 8, w.r.OrderFor(w.Chain, "c"))
+	assert.Zero(t, w.r.OrderFor(w.Chain, "d"))
+	assert.Zero(t, w.r.OrderFor(w.Chain.Promoted("c", topology.In, ""), "c"))
+	w.Chain.Ackers = []string{"c"}
+	assert.Zero(t, w.r.OrderFor(w.Chain, "c"))
+}
