@@ -215,6 +215,9 @@ func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	after.Ackers, after.Acks = ackers, min(1, len(ackers))
 	plan.After, plan.Epoch = &after, after.Epoch
 	var before []Step
+	if adopt && plan.Kind == Switchover && len(plan.Steps) > 0 {
+		before = doWithout(p, arm)
+	}
 	if adopt {
 		before = append(before, Step{Goal: Following, Server: arm, Source: plan.Target, Lenient: true})
 	}
@@ -259,6 +262,16 @@ func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 		}
 	}
 	return plan
+}
+
+// doWithout has the master wait for fewer acknowledgements, if its commits would wait once this acker has moved to the next master.
+func doWithout(p *topology.Assessment, acker string) []Step {
+	chain := p.Chain
+	left := len(p.Counted(topology.AckerChange{Drop: []string{acker}}.Set(chain.Ackers), nil))
+	if left == 0 || left >= chain.AcksAtMaster() {
+		return nil
+	}
+	return []Step{{Goal: Ackers, Others: chain.Ackers, Need: left}, {Goal: Acks, Server: chain.Master(), Need: left}}
 }
 
 // newAckers is the acker set of the chain after a promotion, the server of it

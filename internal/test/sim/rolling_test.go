@@ -11,7 +11,7 @@ var rollingSeeds = flag.Uint64("rolling-seeds", 1, "how many worlds to play of a
 
 func TestARollingRestartRestartsEachServerOnce(t *testing.T) {
 	t.Parallel()
-	for _, policy := range []string{"default", "asynchronous"} {
+	for _, policy := range []string{"default", "asynchronous", "acks from candidate and slave", "acks from two of three"} {
 		total := playSeeds(t, 3, Options{Policy: policy, Scenario: "rolling restart"})
 		assert.Equal(t, 3*4, total.Restarts, policy)
 		assert.Equal(t, 3, total.Promotions, policy)
