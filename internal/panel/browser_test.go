@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel/login"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/testenv/browser"
@@ -38,7 +39,7 @@ func axe(t *testing.T) string {
 // browse opens the panel behind its real login page, where a link waits to be used.
 func browse(t *testing.T, w *world) (b *browser.Browser, url string, sessions *login.Alone) {
 	t.Helper()
-	sessions, path := login.NewAlone("ada")
+	sessions, path := login.NewAlone(journal.Session{Name: "ada", Role: journal.Admin}, login.Forever)
 	site := httptest.NewServer(login.New(w.pages, login.Options{Sessions: sessions.Sessions, Watchers: sessions}))
 	t.Cleanup(func() {
 		site.CloseClientConnections()

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"crypto/tls"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -63,6 +64,7 @@ func newOther(t *testing.T, change func(*http.Request), products ...string) *oth
 	server.Start()
 	t.Cleanup(server.Close)
 	o.peers = &peers{cfg: config.Config{ID: "w1", Watchers: []config.Watcher{{ID: "w2", API: server.URL}}}, client: server.Client(),
+		check:   func(*tls.ConnectionState) error { return nil },
 		answers: map[string]views.Answer{},
 		own:     func(string, string) *topology.Facts { return nil }}
 	return o

@@ -94,6 +94,19 @@ func TestARevokedCertificateIsRefusedEverywhere(t *testing.T) {
 		keepOpen(raft)
 	}
 
+	viewer := &http.Client{Transport: &http.Transport{TLSClientConfig: issue(pki.Request{Role: pki.RoleViewer, Name: "vic"})}}
+	stranger := &http.Client{Transport: &http.Transport{TLSClientConfig: issue(pki.Request{Role: pki.RoleOperator, Name: "eve",
+		Products: []string{"wiki"}})}}
+	page := s.Watchers[0].API + "/products/" + s.Product
+	answers(viewer, page, http.StatusOK)
+	answers(stranger, page, http.StatusNotFound)
+	for _, client := range []*http.Client{viewer, stranger} {
+		response, err := client.PostForm(page+"/pause", url.Values{"reason": {"x"}})
+		require.NoError(t, err)
+		response.Body.Close()
+		assert.Contains(t, []int{http.StatusForbidden, http.StatusNotFound}, response.StatusCode)
+	}
+
 	for _, w := range []string{"w1", "w2", "w3"} {
 		assert.Contains(t, command(e2e.ExitRefused, "tls", "revoke", file(w+".pem"), "--yes"), "watchers remove "+w)
 	}

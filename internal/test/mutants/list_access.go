@@ -1,0 +1,17 @@
+package mutants
+
+// ofAccess are the defects in who may call the watchers.
+var ofAccess = []Mutant{
+	{Name: "issuer-makes-operators", Breaks: "A certificate of the issuer never counts as a person's.",
+		Edits: []Edit{{"internal/pki/identity.go", " || (issued && IsPerson(c.Role))", ""}},
+		Kill:  []string{"./internal/pki", "-run", "^TestTheIssuerMakesMachinesAndNoPeople$"}},
+	{Name: "renewal-ends-a-revocation", Breaks: "A renewal does not bring a revoked certificate back.",
+		Edits: []Edit{{"internal/pki/renew.go", " Since: old.Since,", ""}},
+		Kill:  []string{"./internal/api/server", "-run", "^TestARevocationByNameOutlastsRenewalsAndSparesANewKey$"}},
+	{Name: "revoked-stream-stays-open", Breaks: "A revocation ends the requests that are open.",
+		Edits: []Edit{{"internal/api/server/revocations.go", "\t\t\t\t\tend(errRevoked)\n", ""}},
+		Kill:  []string{"./internal/api/server", "-run", "^TestARevocationEndsWhatIsOpen$"}},
+	{Name: "every-route-for-a-bound-certificate", Breaks: "A certificate for some products does nothing that concerns all.",
+		Edits: []Edit{{"internal/api/server/scope.go", "!slices.Contains(narrowed, r.Pattern)", `slices.Contains(narrowed, "")`}},
+		Kill:  []string{"./internal/api/server", "-run", "^TestEveryRouteForEveryCaller$"}},
+}
