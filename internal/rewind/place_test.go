@@ -3,8 +3,6 @@ package rewind
 import (
 	"context"
 	"io"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -33,20 +31,15 @@ func (unreachable) Rewind(context.Context, api.RewindRequest) (api.RewindReply, 
 func TestOnlyARunThatReadTheLogAndGotAnAnswerCounts(t *testing.T) {
 	there := answers(func(api.RewindRequest) api.RewindReply { return api.RewindReply{Why: "it is the master"} })
 	for name, c := range map[string]struct {
-		logBin         string
-		watchers       Watchers
-		cloned, counts bool
+		logBin   string
+		watchers Watchers
+		counts   bool
 	}{
-		"read and answered":      {"binlog", there, false, true},
-		"another log_bin":        {"mysql-bin", there, false, false},
-		"no watcher":             {"binlog", unreachable{}, false, false},
-		"a clone has no log":     {"gone", there, true, true},
-		"a clone and no watcher": {"gone", unreachable{}, true, false},
+		"read and answered": {"binlog", there, true},
+		"another log_bin":   {"mysql-bin", there, false},
+		"no watcher":        {"binlog", unreachable{}, false},
 	} {
 		dir, _, _ := killed(t)
-		if c.cloned {
-			require.NoError(t, os.MkdirAll(filepath.Join(dir, "#clone", "#replace_files"), 0o700))
-		}
 		counts := false
 		require.NoError(t, Run(t.Context(), Options{DataDir: dir, LogBin: c.logBin, Wait: 10 * time.Millisecond,
 			Answered: func() { counts = true }}, c.watchers, io.Discard))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -35,12 +34,6 @@ type Options struct {
 	Answered func()
 }
 
-func (o Options) answered() {
-	if o.Answered != nil {
-		o.Answered()
-	}
-}
-
 // Watchers decide what is cut off.
 type Watchers interface {
 	Rewind(ctx context.Context, ask api.RewindRequest) (api.RewindReply, error)
@@ -54,10 +47,6 @@ const askEvery = 200 * time.Millisecond
 // changed. The server may start after every end of this, an error too: its chain checks what it holds.
 func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error {
 	log, err := Open(o.DataDir, o.LogBin)
-	if err != nil && justCloned(o.DataDir) {
-		fmt.Fprintf(out, "nothing was changed: %s\n", askAfterClone(ctx, o, watchers))
-		return nil
-	}
 	if err != nil {
 		fmt.Fprintf(out, "nothing was changed: %s\n", err)
 		return nil
@@ -71,8 +60,8 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 	ask := api.RewindRequest{UUID: log.UUID, Version: log.Version, Held: log.Held}
 	for {
 		reply, err := settled(asking, watchers, ask)
-		if err == nil {
-			o.answered()
+		if err == nil && o.Answered != nil {
+			o.Answered()
 		}
 		if err != nil || reply.Cut.Empty() {
 			fmt.Fprintf(out, "nothing was changed: %s\n", reason(reply, err))
@@ -106,27 +95,6 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 			saved.Saved, end.Bytes, log.Path)
 		return nil
 	}
-}
-
-// justCloned says that the next start is the one that finishes a CLONE INSTANCE, which has removed the binary log.
-func justCloned(dataDir string) bool {
-	_, err := os.Stat(filepath.Join(dataDir, "#clone", "#replace_files"))
-	return err == nil
-}
-
-// askAfterClone finds out whether the watchers answer, though there is nothing to cut off. It returns what to tell.
-func askAfterClone(ctx context.Context, o Options, watchers Watchers) string {
-	ctx, cancel := context.WithTimeout(ctx, o.Wait)
-	defer cancel()
-	uuid, err := ServerUUID(o.DataDir)
-	if err == nil {
-		_, err = watchers.Rewind(ctx, api.RewindRequest{UUID: uuid})
-	}
-	if err != nil {
-		return err.Error()
-	}
-	o.answered()
-	return "a clone has no binary log yet"
 }
 
 // stopped says why the files may not be changed: a server that runs writes to them.
