@@ -107,7 +107,6 @@ mysql: {user: failoverd_dump, password: {credential: mysql}}
 watchers: {endpoints: $endpoints, tls: {ca: ca.crt, cert: db4-dump.crt, key: db4-dump.key}}
 stores:
   - {name: s3, url: "${STORE/\?//backups?}", s3: {accessKey: {credential: aws-access-key}, secretKey: {credential: aws-secret-key}}}
-drill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
 END
   cat >/etc/failoverd/follow.yaml <<END
 store: $STORE

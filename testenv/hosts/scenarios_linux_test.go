@@ -1,0 +1,159 @@
+package hosts
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	withHosts = flag.Bool("hosts", false, "run the scenarios, and fail on a machine that cannot")
+	only      = flag.String("only", "", "an expression that chooses scenarios by name")
+	logs      = flag.String("logs", os.TempDir(), "the directory in which a failed scenario leaves the hosts' journals")
+	byFiles   = flag.Bool("by-files", false, "set up the running installation by files, and not as the getting-started page says")
+)
+
+// beginning is what a scenario finds.
+type beginning int
+
+const (
+	// running is a healthy installation under writes. It serves one scenario after the other, until one fails.
+	running beginning = iota
+	// stock is new hosts with this tree's package.
+	stock
+	// stockReleased is new hosts with the package of 0.2.0.
+	stockReleased
+)
+
+// The backups come before the first rewind, which spoils them: see snapshotAfterRewind.
+var scenarios = []struct {
+	name string
+	from beginning
+	play func(*trial)
+}{
+	{"getting-started", running, gettingStarted},
+	{"switchovers", running, switchovers},
+	{"wordpress-follows", running, wordPressFollows},
+	{"dump-and-drill", running, dumpAndDrill},
+	{"restore", running, restore},
+	{"restore-after-dump-rebuild", running, restoreAfterDumpRebuild},
+	{"restart-master", running, restartMaster},
+	{"reboot-master", running, rebootMaster},
+	{"apt-at-replica", running, aptAtReplica},
+	{"apt-at-master", running, aptAtMaster},
+	{"rolling-restart", running, rollingRestart},
+	{"restart-candidate", running, restartCandidate},
+	{"reinstall-failoverd", running, reinstallFailoverd},
+	{"remove-and-install", running, removeAndInstall},
+	{"snapshot-after-rewind", running, snapshotAfterRewind},
+	{"kill-master", running, killMaster},
+	{"power-loss", running, powerLoss},
+	{"freeze-master", running, freezeMaster},
+	{"freeze-in-hold-down", running, freezeInHoldDown},
+	{"errant-row", running, errantRow},
+	{"empty-disk", running, emptyDisk},
+	{"stop-cut-off-master", running, stopCutOffMaster},
+	{"clean-split", running, cleanSplit},
+	{"partial-cut", running, partialCut},
+	{"reboot-all", running, rebootAll},
+	{"power-loss-of-all", running, powerLossOfAll},
+
+	{"package-install", stock, packageInstall},
+	{"failed-first-start", stock, failedFirstStart},
+	{"adopt-doctor-auto", stock, adoptDoctorAuto},
+	{"upgrade-from-0.2.0", stockReleased, upgradeByPackage},
+}
+
+func TestScenarios(t *testing.T) {
+	err := Unavailable(t.Context())
+	switch {
+	case *withHosts:
+		require.NoError(t, err)
+	case err != nil:
+		t.Skip(err)
+	default:
+		t.Skip("make test-hosts does this")
+	}
+	chosen, err := regexp.Compile(*only)
+	require.NoError(t, err, "-only")
+
+	var summary strings.Builder
+	table := tabwriter.NewWriter(&summary, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "SCENARIO\tRESULT\tACKNOWLEDGED\tLOST\tLONGEST PAUSE\tTOOK\t")
+	var d *deployment
+	defer func() { d.close(t) }()
+	played := 0
+	for _, scenario := range scenarios {
+		if !chosen.MatchString(scenario.name) {
+			continue
+		}
+		played++
+		this, began := &trial{figures: "-\t-\t-"}, time.Now()
+		passed := t.Run(scenario.name, func(t *testing.T) {
+			if d == nil || scenario.from != running {
+				d.close(t)
+				d = &deployment{}
+			}
+			this.T, this.deployment = t, d
+			defer this.end(scenario.from)
+			this.begin(scenario.from)
+			scenario.play(this)
+			this.judge()
+		})
+		if d != nil && d.site == nil {
+			d = nil
+		}
+		result := "passed"
+		if !passed {
+			result = "FAILED"
+		} else if this.known {
+			result = "KNOWN FAILURE"
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", scenario.name, result, this.figures, time.Since(began).Round(time.Second),
+			strings.Join(this.notes, "; "))
+	}
+	require.NotZero(t, played, "no scenario has a name like %q", *only)
+	require.NoError(t, table.Flush())
+	fmt.Print("\n", summary.String(), "\n")
+}
+
+// begin brings about what the scenario is to find.
+func (t *trial) begin(from beginning) {
+	if t.site == nil {
+		t.boot(from)
+		if from != running {
+			return
+		}
+		if *byFiles {
+			t.setUpByFiles()
+		} else {
+			t.setUpAsThePageSays()
+		}
+		t.awaitHealthy()
+		t.createShop(t.master())
+		t.ledger = startLedger(t.site, proxy)
+		t.awaitWrites()
+	}
+	t.endHoldDown()
+	t.mark()
+}
+
+// end keeps the journals of a failed scenario, and the hosts only if the next scenario can use them.
+func (t *trial) end(from beginning) {
+	if t.Failed() && t.site != nil {
+		said, _ := t.try(t.desk(), "failoverd status; failoverd topology; failoverd history --number 15")
+		dir := filepath.Join(*logs, "hosts-"+filepath.Base(t.Name()))
+		t.Logf("%s\nthe hosts' journals are in %s (error: %v)", said, dir, t.site.SaveJournals(t.Context(), dir))
+	}
+	if t.Failed() || from != running {
+		t.close(t.T)
+	}
+}
