@@ -3,6 +3,7 @@ package server_test
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/http/httptrace"
 	"testing"
 	"time"
@@ -140,4 +141,16 @@ func TestTheHistoryNamesTheIssuerOfASession(t *testing.T) {
 	assert.Equal(t, "bob", last())
 	require.NoError(t, s.caller(pki.RoleOperator, "eve").Pause(ctx, "shop", api.PauseRequest{Reason: "x"}))
 	assert.Empty(t, last(), "only a watcher may say so")
+}
+
+func TestAnOlderLeaderSaysThatItCannotRevoke(t *testing.T) {
+	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/html; charset=utf-8") // its panel answers for every path that it does not know
+		w.WriteHeader(http.StatusNotFound)
+	}))
+	defer older.Close()
+	client, err := api.NewClient([]string{older.URL}, nil)
+	require.NoError(t, err)
+	_, err = client.Revoke(t.Context(), api.RevokeRequest{})
+	assert.ErrorContains(t, err, "does not know POST /v1/revocations")
 }
