@@ -164,7 +164,7 @@ func TestEveryRouteForEveryCaller(t *testing.T) {
 			case !pki.IsPerson(role):
 				assert.True(t, passes(bound, "shop"), "enrolled machines are bound; see narrowed: %s", about)
 			case !strings.HasPrefix(pattern, "GET ") && !slices.Contains(viewerChanges, pattern) && passes(bound, "shop"):
-				assert.Regexp(t, `^POST /v1/(followers|rewind|guard)`, pattern, "a change for all products: %s", about)
+				assert.Regexp(t, `^POST /v1/(followers|rewind|guard|hand-over)`, pattern, "a change for all products: %s", about)
 			}
 		}
 	}
