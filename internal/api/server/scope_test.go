@@ -135,6 +135,7 @@ func requestOf(pattern, product string) string {
 func TestEveryRouteForEveryCaller(t *testing.T) {
 	viewerChanges := []string{"POST /v1/panel/links", "DELETE /v1/panel/sessions/{id}"} // its own sessions
 	s := newSite(t)
+	guard, follower := s.caller(pki.RoleGuard, "db1", "shop"), s.caller(pki.RoleFollower, "web1", "shop")
 	for _, role := range pki.Roles {
 		var bound, revoked caller
 		free := s.caller(role, "free-"+role)
@@ -164,7 +165,7 @@ func TestEveryRouteForEveryCaller(t *testing.T) {
 			case !pki.IsPerson(role):
 				assert.True(t, passes(bound, "shop"), "enrolled machines are bound; see narrowed: %s", about)
 			case !strings.HasPrefix(pattern, "GET ") && !slices.Contains(viewerChanges, pattern) && passes(bound, "shop"):
-				assert.Regexp(t, `^POST /v1/(followers|rewind|guard|hand-over)`, pattern, "a change for all products: %s", about)
+				assert.True(t, passes(guard, "shop") || passes(follower, "shop"), "a change for all products: %s", about)
 			}
 		}
 	}
