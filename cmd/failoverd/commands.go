@@ -27,11 +27,11 @@ func (c *cli) addCommands(root *cobra.Command) {
 		c.brakeCommand(), c.verifyDataCommand(), c.waitCommand())
 	section("Servers", commandGroup("server", "Add, rebuild and maintain the MySQL servers of a product",
 		c.addServerCommand(), c.rebuildCommand(), c.maintenanceCommand(), c.markDeadCommand(), c.makeCandidateCommand(), c.handOverCommand()))
-	section("Restart", c.rollingRestartCommand())
+	section("Products", c.adoptCommand(), c.applyCommand(), c.inventoryCommand(), c.rollingRestartCommand())
 	section("Backups", commandGroup("backup", "Take, list, verify and restore backups in object stores",
 		append(append([]*cobra.Command{c.backupRunCommand()}, c.snapshotCommands()...), c.restoreCommand(), c.drillCommand())...))
 	section("Watchers", watchers)
-	section("Set up", c.adoptCommand(), c.applyCommand(), c.inventoryCommand(), c.grantsCommand(), c.tlsCommand(), c.keyCommand(),
+	section("Set up", c.initCommand(), c.enrollCommand(), c.tokenCommand(), c.grantsCommand(), c.tlsCommand(), c.keyCommand(),
 		c.storeCommand(), c.notifyCommand())
 	section("Run", c.serveCommand(), c.followCommand(), c.guardCommand(), c.rewindCommand(), newDemoCommand())
 	root.AddCommand(c.versionCommand(), c.manCommand(root))

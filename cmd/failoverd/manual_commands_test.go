@@ -22,6 +22,8 @@ type manualLine struct {
 var (
 	codeSpan  = regexp.MustCompile("`(failoverd [^`]+)`")
 	shellWord = regexp.MustCompile(`(?:"[^"]*"|'[^']*'|[^\s"'])+`)
+	// hostPrompt begins a line that is for one of several hosts.
+	hostPrompt = regexp.MustCompile(`^\w+# `)
 	// runsAlone needs neither a server nor a watcher. What follows a pipe or "<<" needs more.
 	runsAlone = regexp.MustCompile(`^(failoverd (tls|key|version|man)|cat|mv) [^|<]*$|^failoverd grants( >\S+)?$`)
 )
@@ -32,7 +34,7 @@ func linesOfTheManual(t *testing.T) []manualLine {
 	pages, err := filepath.Glob("../../docs/*.md")
 	require.NoError(t, err)
 	var lines []manualLine
-	for _, page := range append([]string{"../../README.md", "../../docs/getting-started.md"}, pages...) {
+	for _, page := range append([]string{"../../README.md", "../../docs/manual-setup.md"}, pages...) {
 		if filepath.Base(page) == "commands.md" {
 			continue
 		}
@@ -45,7 +47,7 @@ func linesOfTheManual(t *testing.T) []manualLine {
 			case strings.HasPrefix(line, "```"):
 				block = !block
 			case block:
-				command, _, _ := strings.Cut(line, " #")
+				command, _, _ := strings.Cut(hostPrompt.ReplaceAllString(line, ""), " #")
 				lines = append(lines, manualLine{filepath.Base(page), strings.TrimSpace(command), true})
 			default:
 				for _, span := range codeSpan.FindAllStringSubmatch(line, -1) {

@@ -1,6 +1,6 @@
 #cloud-config
 # A watcher. Every program on the machine can read user data, so the secrets come from elsewhere: an archive with
-# ca.crt, w1.crt, w1.key, publish.key and secrets/ (docs/getting-started.md), which only this machine may fetch.
+# ca.crt, w1.crt, w1.key, publish.key and secrets/ (docs/manual-setup.md), which only this machine may fetch.
 # It joins watchers that run. The first three of an installation need --bootstrap once, which a person gives.
 package_update: true
 packages: [curl]

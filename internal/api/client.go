@@ -14,17 +14,20 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"reflect"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/endpoints"
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
 // Client calls the watchers' API. It is safe for concurrent use. A failed call returns the watcher's *Error, or ErrUnreachable if no
 // watcher answered. If a change was sent and its answer was lost, the error matches ErrUnknownOutcome instead.
 type Client struct {
-	endpoints      []string
+	given          []string // as NewClient got them
+	endpoints      []string // their base URLs at that time
 	reads, changes *http.Client
 	first          atomic.Int32 // the endpoint that answered last
 
@@ -53,30 +56,16 @@ const (
 	maxHops         = 3 // from watcher to leader to the leader after that
 )
 
-// NewClient returns a client for the watchers at endpoints. Each endpoint is a base URL or host:port.
+// NewClient returns a client for the watchers at addresses. Each is a base URL, host:port, or the absolute path of a file with such.
 // A host:port uses https if tlsConfig is set, and http otherwise.
-func NewClient(endpoints []string, tlsConfig *tls.Config) (*Client, error) {
-	if len(endpoints) == 0 {
+func NewClient(addresses []string, tlsConfig *tls.Config) (*Client, error) {
+	if len(addresses) == 0 {
 		return nil, errors.New("no watcher's address is given: use --endpoints or FAILOVERD_ENDPOINTS")
 	}
-	c := &Client{RetryFor: defaultRetryFor}
-	for _, endpoint := range endpoints {
-		if !strings.Contains(endpoint, "://") {
-			scheme := "http://"
-			if tlsConfig != nil {
-				scheme = "https://"
-			}
-			endpoint = scheme + endpoint
-		}
-		u, err := url.Parse(endpoint)
-		if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Hostname() == "" || u.User != nil || u.RawQuery != "" ||
-			strings.Trim(u.Path, "/") != "" {
-			return nil, fmt.Errorf("endpoint %q is not https://host:port", endpoint)
-		}
-		if u.Scheme == "https" && tlsConfig == nil {
-			return nil, fmt.Errorf("endpoint %s needs a certificate to show: give --ca, --cert and --key", endpoint)
-		}
-		c.endpoints = append(c.endpoints, u.Scheme+"://"+u.Host)
+	c := &Client{RetryFor: defaultRetryFor, given: addresses}
+	var err error
+	if c.endpoints, err = baseURLs(addresses, tlsConfig != nil); err != nil {
+		return nil, err
 	}
 	transport := &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
@@ -91,6 +80,42 @@ func NewClient(endpoints []string, tlsConfig *tls.Config) (*Client, error) {
 	c.reads = &http.Client{Transport: transport, CheckRedirect: stay}
 	c.changes = &http.Client{Transport: fresh, CheckRedirect: stay}
 	return c, nil
+}
+
+// baseURLs returns the watchers' base URLs for what NewClient takes.
+func baseURLs(addresses []string, withTLS bool) (urls []string, err error) {
+	if addresses, err = endpoints.Expand(addresses); err != nil {
+		return nil, err
+	}
+	for _, endpoint := range addresses {
+		if !strings.Contains(endpoint, "://") {
+			scheme := "http://"
+			if withTLS {
+				scheme = "https://"
+			}
+			endpoint = scheme + endpoint
+		}
+		u, err := url.Parse(endpoint)
+		if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Hostname() == "" || u.User != nil || u.RawQuery != "" ||
+			strings.Trim(u.Path, "/") != "" {
+			return nil, fmt.Errorf("endpoint %q is not https://host:port", endpoint)
+		}
+		if u.Scheme == "https" && !withTLS {
+			return nil, fmt.Errorf("endpoint %s needs a certificate to show: give --ca, --cert and --key", endpoint)
+		}
+		urls = append(urls, u.Scheme+"://"+u.Host)
+	}
+	return urls, nil
+}
+
+// watchers returns the base URLs to ask. It reads files with addresses again, so that a running service finds new watchers.
+func (c *Client) watchers() []string {
+	if slices.ContainsFunc(c.given, endpoints.IsFile) {
+		if now, err := baseURLs(c.given, c.tls() != nil); err == nil {
+			return now
+		}
+	}
+	return c.endpoints
 }
 
 // exchange is one API request and the variable that its response is decoded into.
@@ -162,9 +187,10 @@ func (c *Client) tryEndpoints(ctx context.Context, e exchange) error {
 	var failures []string
 	var noQuorum error
 	answered := false
-	for i := range c.endpoints {
-		at := (int(c.first.Load()) + i) % len(c.endpoints)
-		err := c.followRedirects(ctx, c.endpoints[at]+e.path, e)
+	watchers := c.watchers()
+	for i := range watchers {
+		at := (int(c.first.Load()) + i) % len(watchers)
+		err := c.followRedirects(ctx, watchers[at]+e.path, e)
 		switch {
 		case errors.Is(err, ErrNoQuorum):
 			noQuorum = err // another may know the leader

@@ -33,16 +33,17 @@ func (c *Client) Events(ctx context.Context, after uint64, heard func(Event) err
 		path += "?after=" + strconv.FormatUint(after, 10)
 	}
 	var failures []error
-	for i := range c.endpoints {
-		at := (int(c.first.Load()) + i) % len(c.endpoints)
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.endpoints[at]+path, nil)
+	watchers := c.watchers()
+	for i := range watchers {
+		at := (int(c.first.Load()) + i) % len(watchers)
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, watchers[at]+path, nil)
 		if err != nil {
 			return err
 		}
 		c.setCallerHeaders(request)
 		response, err := c.reads.Do(request)
 		if err != nil {
-			failures = append(failures, transportError(c.endpoints[at], false, err))
+			failures = append(failures, transportError(watchers[at], false, err))
 			continue
 		}
 		defer response.Body.Close()

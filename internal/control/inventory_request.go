@@ -51,6 +51,12 @@ func (s *Service) changeInventoryWithVeto(ctx context.Context, by Caller, ask ap
 	if err != nil {
 		return api.InventoryChange{}, api.BadRequestf("%v", err)
 	}
+	return s.changeChains(ctx, by, wanted, ask, veto)
+}
+
+// changeChains is changeInventoryWithVeto for wanted, the chains of ask.Inventory.
+func (s *Service) changeChains(ctx context.Context, by Caller, wanted []topology.Chain, ask api.InventoryRequest,
+	veto func([]api.Finding) error) (api.InventoryChange, error) {
 	state := s.watcher.State()
 	if err := checkInventoryUnchanged(ask, state); err != nil {
 		return api.InventoryChange{}, err

@@ -34,6 +34,11 @@ type Service struct {
 	inventoryMu sync.Mutex
 	dryRun      dryRunCache
 	term        termAge
+
+	installation Installation
+	// enrollMu is held from the check of a token until its use is in the journal.
+	enrollMu           sync.Mutex
+	refusedEnrollments refusalLimit
 }
 
 // Config has the dependencies of a Service.
@@ -49,6 +54,8 @@ type Config struct {
 	Doctor Doctor
 	// Verifier is needed for data comparisons.
 	Verifier *verify.Service
+	// Installation is needed for tokens and enrollments; nil when the watcher has no issuer.
+	Installation Installation
 	// Publishable, if set, returns an error when a config with these chains would be too large for web servers.
 	Publishable func([]topology.Chain) error
 	// Members, if set, keeps a revocation from cutting a watcher off.
@@ -62,7 +69,7 @@ func New(w Watcher, cfg Config) *Service {
 	return &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: newWebServers(cfg.Feed),
 		Stops: newStops(cfg.Clock), watcher: w, clock: cfg.Clock, keepLog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, publishable: cfg.Publishable,
-		members: cfg.Members, authorities: cfg.Authorities}
+		members: cfg.Members, authorities: cfg.Authorities, installation: cfg.Installation}
 }
 
 // Watcher gives a Service access to the journal and to the status probes of its watcher.
@@ -102,6 +109,8 @@ type Caller struct {
 	Actor, Via string
 	// IssuedBy is who issued the actor's panel session, if that is somebody else.
 	IssuedBy string
+	// From is the caller's IP address.
+	From string
 	// Guard is true for the guard of a database server, which may ask only about that server.
 	Guard bool
 	// Identity is what the caller's certificate says. It is zero without TLS and for the users of this watcher's panel.

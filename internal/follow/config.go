@@ -24,6 +24,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/rfc2136"
 	"github.com/failoverd/failoverd/internal/follow/route53"
 	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/host/endpoints"
 	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/publish"
@@ -147,6 +148,9 @@ func Load(path string) (Config, error) {
 	var cfg Config
 	if err := yaml.UnmarshalWithOptions(source, &cfg, yaml.Strict()); err != nil && !errors.Is(err, io.EOF) {
 		return Config{}, fmt.Errorf("%s: %s", path, yaml.FormatError(err, false, true))
+	}
+	if cfg.Endpoints, err = endpoints.Expand(cfg.Endpoints); err != nil {
+		return Config{}, fmt.Errorf("%s:%d: %w", path, textfile.LineOf(source, "$.endpoints"), err)
 	}
 	if wrong := cfg.check(); wrong != nil {
 		return Config{}, fmt.Errorf("%s:%d: %w", path, textfile.LineOf(source, wrong.place), wrong)

@@ -41,6 +41,7 @@ type Command struct {
 	SessionChange *SessionChange `json:"visit,omitempty"`
 	Revoke        *Revocation    `json:"revoke,omitempty"`
 	Refusal       *Refusal       `json:"refusal,omitempty"`
+	TokenChange   *TokenChange   `json:"token,omitempty"`
 	Hooked        *Hooked        `json:"hooked,omitempty"`
 	News          *News          `json:"news,omitempty"`
 	Moved         *Moved         `json:"moved,omitempty"`
@@ -209,7 +210,7 @@ func (c Command) Notes() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.Copies != nil ||
 		c.Revoke != nil || c.Refusal != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
-		c.Roll != nil || c.Found != nil || c.Verified != nil
+		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil
 }
 
 // Do is Apply for a decoded command.
@@ -259,6 +260,8 @@ func (s *State) do(index uint64, c Command) error {
 		return s.revoke(index, c)
 	case c.Refusal != nil:
 		return s.refusal(index, c)
+	case c.TokenChange != nil:
+		return s.tokens(index, c)
 	case c.Hooked != nil:
 		return s.hooked(*c.Hooked)
 	case c.News != nil:

@@ -49,6 +49,7 @@ func (s *State) inventory(index uint64, c Command) error {
 		} else {
 			what = productAdded
 			s.Products[wanted.Product] = &Product{Chain: chain}
+			s.endWait(wanted.Product)
 		}
 		s.record(Entry{ID: index, At: c.At, Product: wanted.Product, What: what, Actor: c.Actor, Via: c.Via, Epoch: chain.Epoch})
 	}
@@ -62,7 +63,7 @@ func (s *State) inventory(index uint64, c Command) error {
 // Merge returns the chain as it would be after an inventory was applied: for
 // known servers the address and zone are taken from it and the seat stays,
 // except that dump slaves become what it says. A new product starts in observe
-// mode at epoch 1, with its candidate as the only acker.
+// mode at epoch 1, with its candidate as the only acker. Its replicas are in rotation, except one that wanted marks as out.
 func (s *State) Merge(wanted topology.Chain) (topology.Chain, error) {
 	if err := wanted.Validate(); err != nil {
 		return topology.Chain{}, err
@@ -71,7 +72,11 @@ func (s *State) Merge(wanted topology.Chain) (topology.Chain, error) {
 	if !known {
 		chain := topology.Chain{Product: wanted.Product, Policy: wanted.Policy, Mode: topology.Observe, Epoch: 1}
 		for _, server := range wanted.Servers {
+			empty := server.Standing == topology.Out && server.Seat != topology.Master
 			server.Standing, server.Why, server.UUID = topology.In, "", ""
+			if empty {
+				server.Standing, server.Why = topology.Out, "has no data yet"
+			}
 			chain.Servers = append(chain.Servers, server)
 			if server.Seat == topology.Candidate && wanted.Policy.Durability == topology.SemiSync {
 				chain.Ackers = []string{server.Name}

@@ -30,6 +30,8 @@ type State struct {
 	Sessions []Session `json:"sessions,omitempty"`
 	// Revocations are those of certificates, oldest first.
 	Revocations []Revocation `json:"revocations,omitempty"`
+	// Tokens are those with which hosts enroll, oldest first.
+	Tokens []Token `json:"tokens,omitempty"`
 	// Incidents are those that are not over, or not delivered to all their targets, oldest first.
 	Incidents []Incident `json:"incidents,omitempty"`
 	// Told is the latest entry of the history that incidents were made of, 0 before the first time.

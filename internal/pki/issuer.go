@@ -92,3 +92,6 @@ func (i *Issuer) Sign(public crypto.PublicKey, req Request) (chainPEM []byte, er
 	}
 	return append(encodeCertificate(der), encodeCertificate(i.cert.Raw)...), nil
 }
+
+// Signed reports whether this issuer has signed the certificate.
+func (i *Issuer) Signed(cert *x509.Certificate) bool { return cert.CheckSignatureFrom(i.cert) == nil }

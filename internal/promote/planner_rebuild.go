@@ -52,7 +52,11 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 	}
 	if server.Standing != topology.Quarantined {
 		// From here on it is what any quarantined server is, should this plan give way.
-		steps, err := leave(p, Step{Goal: Standing, Server: name, Standing: topology.Quarantined, Why: "its rebuild was asked for by " + actor})
+		quarantine := Step{Goal: Standing, Server: name, Standing: topology.Quarantined, Why: "its rebuild was asked for by " + actor}
+		steps, err := leave(p, quarantine)
+		if err != nil && neverAcknowledged(p, server) {
+			steps, err = []Step{quarantine}, nil
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -61,6 +65,15 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 	plan.Product, plan.Epoch, plan.Rule, plan.Why, plan.Actor, plan.Commit, plan.Loss = chain.Product, chain.Epoch, topology.RuleOperator,
 		reason, actor, len(plan.Steps), loss
 	return &plan, nil
+}
+
+// neverAcknowledged reports whether the server is the empty candidate of a new product. The journal names it as the acker already,
+// but no commit waits for it: it has no source, and semi-sync is off at the master.
+func neverAcknowledged(p *topology.Assessment, server topology.Server) bool {
+	facts, _ := p.Facts(server.Name)
+	master, _ := p.Facts(p.Chain.Master())
+	return server.Standing == topology.Out && facts != nil && facts.Link == nil && facts.Executed.Empty() &&
+		master != nil && !master.Source.Enabled
 }
 
 // agreed is what a person accepts to lose where that is asked for, nil for nothing; or

@@ -31,7 +31,7 @@ func ofField(field, format string, values ...any) *ValidationError {
 
 // Validate names the first thing wrong with the chain's inventory. Its error is a *ValidationError.
 func (c Chain) Validate() error {
-	if !isName(c.Product) {
+	if !IsName(c.Product) {
 		return &ValidationError{Why: fmt.Sprintf("product %q: a product needs a name of letters, digits, dots, dashes and underscores",
 			c.Product)}
 	}
@@ -52,9 +52,9 @@ func (c Chain) misfit() *ValidationError {
 		switch {
 		case s.Name == "":
 			return ofServer(i, "server %d has no name", i+1)
-		case !isName(s.Name):
+		case !IsName(s.Name):
 			return ofServer(i, "server name %q has other characters than letters, digits, dots, dashes and underscores", s.Name)
-		case s.Zone != "" && !isName(s.Zone):
+		case s.Zone != "" && !IsName(s.Zone):
 			return ofServer(i, "server %s: zone %q has other characters than letters, digits, dots, dashes and underscores", s.Name, s.Zone)
 		case names[s.Name]:
 			return ofServer(i, "two servers are named %s", s.Name)
@@ -100,15 +100,28 @@ func (c Chain) misfit() *ValidationError {
 
 var name = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,100}$`)
 
-// isName is narrow on purpose: names end up in the published file, in metrics
+// IsName reports whether s can name a product, a server or a zone. It is narrow on purpose: names end up in the published file, in metrics
 // and in commands, and what is valid here must be valid in all of them.
-func isName(s string) bool { return name.MatchString(s) }
+func IsName(s string) bool { return name.MatchString(s) }
+
+// CheckHost returns an error unless the inventory would take a server with this name, host and zone. The zone may be empty.
+func CheckHost(name, host, zone string) error {
+	switch {
+	case !IsName(name):
+		return fmt.Errorf("name %q: a name has 1 to 100 letters, digits, dots, dashes and underscores", name)
+	case !isHost(host):
+		return fmt.Errorf("address %q is neither a host name nor an IP address", host)
+	case zone != "" && !IsName(zone):
+		return fmt.Errorf("zone %q: a name has 1 to 100 letters, digits, dots, dashes and underscores", zone)
+	}
+	return nil
+}
 
 func isHost(s string) bool {
 	if _, err := netip.ParseAddr(s); err == nil {
 		return true
 	}
-	return isName(s) && s[0] != '-' && s[0] != '.' && s[len(s)-1] != '-'
+	return IsName(s) && s[0] != '-' && s[0] != '.' && s[len(s)-1] != '-'
 }
 
 func (p Policy) misfit() *ValidationError {

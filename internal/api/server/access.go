@@ -25,6 +25,7 @@ var (
 	peers        = access{[]string{pki.RoleWatcher}}
 	dumpServices = access{[]string{pki.RoleDump}}
 	guards       = access{[]string{pki.RoleGuard, pki.RoleOperator, pki.RoleWatcher}}
+	machines     = access{[]string{pki.RoleWatcher, pki.RoleGuard, pki.RoleDump, pki.RoleFollower}}
 	drillRunners = access{[]string{pki.RoleDump, pki.RoleOperator, pki.RoleWatcher}} // a person may drill, too
 )
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"strconv"
@@ -29,7 +30,9 @@ type call struct {
 // caller returns who sent the request.
 func (c *call) caller() control.Caller {
 	identity := pki.Identify(c.request.TLS)
-	return control.Caller{Actor: c.actor, Via: c.via, IssuedBy: issuer(c.request), Guard: identity.Role == pki.RoleGuard, Identity: identity}
+	from, _, _ := net.SplitHostPort(c.request.RemoteAddr)
+	return control.Caller{Actor: c.actor, Via: c.via, From: from, IssuedBy: issuer(c.request),
+		Guard: identity.Role == pki.RoleGuard, Identity: identity}
 }
 
 // product returns the product name in the request's path.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"flag"
@@ -97,7 +98,8 @@ func TestTheManualHasEveryOperation(t *testing.T) {
 		if slices.Equal(r.who.roles, []string{pki.RoleWatcher}) {
 			continue // for watchers alone
 		}
-		table.WriteString("| `" + r.pattern + "` | " + operations[r.pattern].about + " | " + strings.Join(r.who.roles, ", ") + " |\n")
+		table.WriteString("| `" + r.pattern + "` | " + operations[r.pattern].about + " | " +
+			cmp.Or(strings.Join(r.who.roles, ", "), "no certificate; the token decides") + " |\n")
 	}
 	if *update {
 		require.NoError(t, os.WriteFile(page, []byte(before+begin+table.String()+end+after), 0o644))

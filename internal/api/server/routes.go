@@ -25,11 +25,14 @@ const (
 	reportFollower = "POST " + wire.Path
 	admitServer    = "POST /v1/products/{product}/servers/{server}/admit"
 	waitGuard      = "POST /v1/guard"
+	enrollServer   = "POST /v1/enroll/server"
+	refreshHost    = "POST /v1/refresh"
 	reportRestart  = waitGuard + "/restart"
 )
 
 // unloggedRoutes lists the routes that clients call so often that only failed requests are logged.
-var unloggedRoutes = []string{reportBackups, reportRestore, reportFollower, admitServer, waitGuard, reportRestart}
+var unloggedRoutes = []string{reportBackups, reportRestore, reportFollower, admitServer, waitGuard, enrollServer,
+	refreshHost, reportRestart}
 
 // route is one operation of the API: who may call it, which watcher answers, and its handler.
 type route struct {
@@ -89,6 +92,13 @@ func (h *handler) routes() []route {
 		{"POST /v1/adopt", people, here, longTimeout, withBody(h.adopt)},
 		{"POST /v1/watchers", people, leaderOnly, shortTimeout, withBody(h.join)},
 		{"DELETE /v1/watchers/{id}", people, leaderOnly, shortTimeout, h.remove},
+		{"GET /v1/tokens", viewers, leaderOnly, shortTimeout, h.tokens},
+		{"POST /v1/tokens", people, leaderOnly, shortTimeout, withClusterMethod(h.Control.CreateToken)},
+		{"DELETE /v1/tokens/{id}", people, leaderOnly, shortTimeout, h.revokeToken},
+		{"POST /v1/enroll/ca", anybody, leaderOnly, shortTimeout, withClusterMethod(h.Control.CA)},
+		{"POST /v1/enroll", anybody, leaderOnly, shortTimeout, withClusterMethod(h.Control.Enroll)},
+		{enrollServer, guards, leaderOnly, longTimeout, withClusterMethod(h.Control.EnrollServer)},
+		{refreshHost, machines, leaderOnly, shortTimeout, h.refresh},
 		{"POST /v1/leader", people, leaderOnly, shortTimeout, withBody(h.transfer)},
 		{"POST /v1/notify/test", people, leaderOnly, longTimeout, withBody(h.testNotify)},
 		{"GET " + api.RevocationsPath, viewers, leaderFirst, shortTimeout, h.revocations},

@@ -151,6 +151,9 @@ func TestEveryRouteForEveryCaller(t *testing.T) {
 			}
 			about := pattern + " as " + role
 			assert.False(t, passes(revoked, "shop"), "revoked: %s", about)
+			if pattern == "POST /v1/enroll" || pattern == "POST /v1/enroll/ca" {
+				continue // no certificate gives a right there: the token does
+			}
 			mayAll := passes(free, "shop")
 			if role == pki.RoleViewer && !strings.HasPrefix(pattern, "GET ") {
 				assert.Equal(t, slices.Contains(viewerChanges, pattern), mayAll, about)

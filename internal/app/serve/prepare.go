@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/failoverd/failoverd/internal/app"
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/mysql"
@@ -30,6 +31,7 @@ type Service struct {
 	stores               configStores
 	credentials          mysql.Credentials
 	targets              []notify.Target
+	installation         control.Installation
 }
 
 // Prepare returns a Service that is ready to run. It reads keys and secrets and tests the stores, so that errors show before the start.
@@ -49,6 +51,9 @@ func Prepare(ctx context.Context, cfg config.Config) (*Service, error) {
 		return nil, err
 	}
 	if p.credentials, err = app.Credentials(cfg.MySQL); err != nil {
+		return nil, err
+	}
+	if p.installation, err = p.readInstallation(); err != nil {
 		return nil, err
 	}
 	if err := p.readNotifyTargets(cfg); err != nil {

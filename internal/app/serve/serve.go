@@ -99,7 +99,8 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	}
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, parts: p}
 	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
-		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable, Members: b, Authorities: p.authorities})
+		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable, Members: b, Authorities: p.authorities,
+		Installation: p.installation})
 	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops)
 	handler := server.NewHandler(server.Config{Control: requests, Node: b, Journal: b, Members: b, Views: b, Archive: b, Now: time.Now,
 		Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates, Notifier: notifier, Peers: peers.client})

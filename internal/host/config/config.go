@@ -28,6 +28,7 @@ type Config struct {
 	// Stores are further ones, which get the same.
 	Stores  []Store `yaml:"stores"`
 	Signing Signing `yaml:"signing"`
+	Enroll  Enroll  `yaml:"enroll"`
 	Panel   Panel   `yaml:"panel"`
 	Log     Log     `yaml:"log"`
 	// Notify are the receivers of messages, and Hooks are commands around promotions.
@@ -154,9 +155,9 @@ func Load(path string) (Config, error) {
 }
 
 func (c *Config) paths() []*string {
-	paths := []*string{&c.Data, &c.TLS.CA, &c.TLS.Cert, &c.TLS.Key, &c.MySQL.CA, &c.Signing.Key}
+	paths := []*string{&c.Data, &c.TLS.CA, &c.TLS.Cert, &c.TLS.Key, &c.MySQL.CA, &c.Signing.Key, &c.Enroll.Issuer.Cert, &c.Enroll.Issuer.Key}
 	for _, secret := range []*Secret{&c.MySQL.Probe.Password, &c.MySQL.Control.Password, &c.MySQL.Replication.Password, &c.S3.AccessKey,
-		&c.S3.SecretKey, &c.Panel.OIDC.ClientSecret} {
+		&c.S3.SecretKey, &c.Panel.OIDC.ClientSecret, &c.Enroll.Dump.Password} {
 		paths = append(paths, secret.Paths()...)
 	}
 	for i := range c.Signing.Trust {
@@ -240,6 +241,9 @@ func (c *Config) check() (place string, err error) {
 	}
 	if place, err := c.Panel.OIDC.check(); err != nil {
 		return "$.panel.oidc" + place, err
+	}
+	if place, err := c.Enroll.check(); err != nil {
+		return place, err
 	}
 	if place, err := c.checkNotify(); err != nil {
 		return place, err

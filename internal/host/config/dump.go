@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/host/endpoints"
 )
 
 // Dump is the configuration file of a dump service. Relative paths in it are
@@ -193,7 +195,7 @@ func (c *Dump) check() (place string, err error) {
 
 func (c *Dump) checkWatchers() (place string, err error) {
 	for i, endpoint := range c.Watchers.Endpoints {
-		if u, err := url.Parse(endpoint); err != nil || u.Scheme != "https" || u.Host == "" {
+		if u, err := url.Parse(endpoint); !endpoints.IsFile(endpoint) && (err != nil || u.Scheme != "https" || u.Host == "") {
 			return fmt.Sprintf("$.watchers.endpoints[%d]", i), fmt.Errorf("%q is not https://host:port", endpoint)
 		}
 	}

@@ -122,6 +122,12 @@ func Open(ctx context.Context, rawURL string, options Options) (object.Store, er
 	return openBucket(ctx, location, options)
 }
 
+// CheckURL returns the error that Open would return for a wrong URL. It touches nothing.
+func CheckURL(rawURL string) error {
+	_, err := parse(rawURL)
+	return err
+}
+
 type location struct {
 	dir string // of a file URL; empty for S3
 

@@ -12,21 +12,22 @@ import (
 // arrows says which packages of ours a package may import, its tests aside. A
 // package that is not here may not exist, so that a new one is thought about.
 var arrows = map[string][]string{
-	"topology":      {},
-	"promote":       {"topology"},
-	"watcher/views": {"topology"},
-	"journal":       {"topology", "promote"},
-	"object":        {},
-	"publish":       {"object"},
-	"mysql/errant":  {"topology", "object", "mysql/sqltext"},
-	"host/textfile": {},
-	"host/retry":    {},
-	"host/stall":    {},
-	"host/owned":    {},
-	"host/systemd":  {},
-	"mysql/sqltext": {},
-	"host/process":  {},
-	"follow": {"publish", "object", "host/textfile", "host/process", "host/config", "follow/source", "follow/wire",
+	"topology":       {},
+	"promote":        {"topology"},
+	"watcher/views":  {"topology"},
+	"journal":        {"topology", "promote"},
+	"object":         {},
+	"publish":        {"object"},
+	"mysql/errant":   {"topology", "object", "mysql/sqltext"},
+	"host/textfile":  {},
+	"host/retry":     {},
+	"host/stall":     {},
+	"host/owned":     {},
+	"host/endpoints": {"host/textfile"},
+	"host/systemd":   {},
+	"mysql/sqltext":  {},
+	"host/process":   {},
+	"follow": {"publish", "object", "host/endpoints", "host/textfile", "host/process", "host/config", "follow/source", "follow/wire",
 		"follow/answer", "follow/consul", "follow/proxysql", "follow/rfc2136", "follow/route53", "follow/haproxy", "follow/proxy"},
 	"watcher/hook":    {"topology", "promote", "journal", "host/process"},
 	"notify":          {"journal", "api", "notify/incident"},
@@ -53,6 +54,7 @@ var arrows = map[string][]string{
 	"mysql/conn":   {"topology", "promote", "mysql/sqltext"},
 	"mysql/doctor": {"topology", "mysql", "mysql/conn", "mysql/sqltext"},
 	"object/s3":    {"object", "host/owned"},
+	"mysql/local":  {"mysql/conn", "mysql/sqltext"},
 	// They read and write whole servers for copies of them.
 	"mysql/dump":     {"topology", "snapshot", "mysql", "mysql/conn", "mysql/sqltext"},
 	"mysql/load":     {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext"},
@@ -62,13 +64,13 @@ var arrows = map[string][]string{
 	"cluster":        {"pki", "host/stall"},
 
 	"pki":         {"host/textfile"},
-	"host/config": {"host/textfile"},
+	"host/config": {"host/endpoints", "host/textfile"},
 	"inventory":   {"topology", "host/textfile"},
 	"watcher":     {"topology", "promote", "journal", "publish", "host/stall"},
 	"control": {"api", "api/console", "topology", "promote", "journal", "publish", "inventory", "verify", "backup/wire", "follow/wire",
 		"pki"},
 	"verify":      {"topology", "journal", "mysql/sqltext"},
-	"api":         {"topology", "promote", "journal", "publish", "verify", "backup/wire", "follow/wire"},
+	"api":         {"host/endpoints", "pki", "topology", "promote", "journal", "publish", "verify", "backup/wire", "follow/wire"},
 	"api/server":  {"api", "control", "metrics", "topology", "journal", "publish", "pki", "watcher/views", "backup/wire", "follow/wire"},
 	"metrics":     {"api", "topology", "promote", "journal"},
 	"rewind":      {"topology", "object", "mysql/errant", "api"},
@@ -80,6 +82,9 @@ var arrows = map[string][]string{
 	"app/dump": {"app", "api", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",
 		"mysql/conn", "mysql/dump",
 		"mysql/load", "mysql/scratch", "object/s3", "pki", "promote", "snapshot", "snapshot/restore"},
+	"app/enroll": {"deploy", "api", "app", "app/serve", "follow/proxy", "journal", "mysql/conn", "mysql/dump", "mysql/local",
+		"object/s3", "pki",
+		"publish", "topology"},
 	"app/serve": {"app", "api", "api/server",
 		"cluster", "control", "host/config", "host/owned", "host/stall", "host/textfile", "journal", "mysql", "mysql/checksum",
 		"mysql/doctor", "mysql/errant", "notify", "object", "object/s3", "panel", "panel/login", "pki", "promote", "publish",
@@ -99,7 +104,7 @@ var arrows = map[string][]string{
 
 // adapters are named by their wiring only.
 var adapters = []string{"internal/mysql", "internal/mysql/doctor", "internal/mysql/checksum", "internal/mysql/dump", "internal/mysql/load",
-	"internal/mysql/changes", "internal/mysql/scratch", "internal/object/s3", "internal/cluster"}
+	"internal/mysql/changes", "internal/mysql/scratch", "internal/mysql/local", "internal/object/s3", "internal/cluster"}
 
 // realWorld may run processes: only tests, the demo and the stage know it.
 const realWorld = "testenv"
@@ -131,8 +136,8 @@ func TestArrowsPointDownward(t *testing.T) {
 
 func TestOnlyWiringNamesAdapters(t *testing.T) {
 	// deploy's tests hold the examples against the adapters
-	wiring := []string{"cmd/failoverd", "internal/app", "internal/app/dump", "internal/app/serve", "testenv/stage", "testenv/benchsnapshot",
-		"testenv/farm", "deploy"}
+	wiring := []string{"cmd/failoverd", "internal/app", "internal/app/dump", "internal/app/enroll", "internal/app/serve", "testenv/stage",
+		"testenv/benchsnapshot", "testenv/farm", "deploy"}
 	for _, s := range everyGo(t) {
 		ours, _ := s.imports()
 		for _, name := range ours {

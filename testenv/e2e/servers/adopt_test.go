@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-// docs/getting-started.md: four servers that failoverd did not set up.
+// docs/manual-setup.md: four servers that failoverd did not set up.
 func TestARunningChainIsAdopted(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Observe: true, Webs: -1, NoInventory: true})
 	ctx := t.Context()

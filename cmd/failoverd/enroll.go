@@ -1,0 +1,221 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/app/enroll"
+	"github.com/failoverd/failoverd/internal/follow/proxy"
+	"github.com/failoverd/failoverd/internal/host/textfile"
+)
+
+// setup has the flags that "init" and "enroll" share, and shows their work.
+type setup struct {
+	*cli
+	options     enroll.Options
+	dryRun, yes bool
+	// waited is the latest thing that a step waited for, and waitedAt when that was printed.
+	waited   string
+	waitedAt time.Time
+}
+
+func (s *setup) flags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&s.options.Name, "name", "", "this host's `name` in failoverd (default: its short host name)")
+	f.StringVar(&s.options.Address, "address", "", "the `address` or DNS name by which the other hosts reach this one (default: found out)")
+	f.StringVar(&s.options.Zone, "zone", "", "this host's failure `domain`")
+	f.DurationVar(&s.options.Wait, "wait", rebuildWait, "how long its MySQL server may take to join, the clone included")
+	f.BoolVar(&s.dryRun, "dry-run", false, "show what would change, and change nothing")
+	f.BoolVarP(&s.yes, "yes", "y", false, "do not ask, not even before a restart of MySQL")
+}
+
+// run calls a set-up with the options, and prints its outcome.
+func (s *setup) run(ctx context.Context, do func(enroll.Options) ([]string, error)) error {
+	if err := s.mayAsk(s.yes || s.dryRun, yesOrDryRun); err != nil {
+		return err
+	}
+	keys := api.StoreKeys{Access: s.env("AWS_ACCESS_KEY_ID"), Secret: s.env("AWS_SECRET_ACCESS_KEY")}
+	switch {
+	case (keys.Access == "") != (keys.Secret == ""):
+		return usagef("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY go together")
+	case keys.Access != "" && s.env("AWS_SESSION_TOKEN") != "":
+		return usagef("the AWS keys in the environment are temporary, and the services would keep them: unset them, or give permanent ones")
+	}
+	s.options.StoreKeys = keys
+	outcome, err := do(s.options)
+	if failed, begun := errors.AsType[*enroll.StepError](err); begun {
+		cause := explainError(ctx, failed.Err)
+		const again = "the same command continues from here"
+		stopped := &exitError{code: exitFailed, message: fmt.Sprintf("stopped at %q: %s", failed.Step, cause.message), reasons: cause.reasons,
+			hint: again}
+		if cause.hint != "" {
+			stopped.hint = cause.hint + "; " + again
+		}
+		if cause.code == exitUnknown {
+			stopped.code = exitUnknown
+		}
+		return stopped
+	}
+	for _, sentence := range outcome {
+		s.say("", sentence)
+	}
+	return err
+}
+
+// Propose prints the plan, and asks.
+func (s *setup) Propose(ctx context.Context, plan enroll.Plan) (bool, error) {
+	s.say("", plan.Title+":")
+	for _, step := range plan.Steps {
+		s.say("  - ", step.Text)
+	}
+	for _, note := range plan.Notes {
+		s.say("note: ", note)
+	}
+	if s.dryRun {
+		s.println("dry run: nothing was changed")
+		return false, nil
+	}
+	question := "Go ahead?"
+	if plan.Restarts {
+		question = "Go ahead, and restart MySQL?"
+	}
+	err := s.confirmUnless(ctx, s.yes, question)
+	return err == nil, err
+}
+
+// Waits prints what a step waits for, when that is new, and at most once in two seconds.
+func (s *setup) Waits(text string) {
+	if text != s.waited && time.Since(s.waitedAt) >= 2*time.Second {
+		s.waited, s.waitedAt = text, time.Now()
+		s.say("  … ", text)
+	}
+}
+
+// Done prints a finished step.
+func (s *setup) Done(text string) {
+	s.printf("  %s %s\n", s.paint(console.Good, "✓"), console.Cut(text, pageWidth-4))
+}
+
+func (c *cli) enrollCommand() *cobra.Command {
+	s := setup{cli: c}
+	var tokenFile string
+	var roles, proxies, targets []string
+	cmd := &cobra.Command{
+		Use:   "enroll TOKEN",
+		Short: "Make this host a watcher, database server, dump server or web server",
+		Long: `Gives this host the roles that the token names: keys, certificates, configuration and units.
+Run it as root. It shows what it will change, and asks. After any failure the same command
+continues.
+
+A database server gets its settings, drop-ins, guard and accounts. The first one of a product
+becomes the master and keeps its data; GTIDs are switched on while it runs. An empty server
+is cloned. A replica keeps its data. Any other server with data is refused.
+
+A dump server is the dump slave, with the service that takes the backups. A web server gets
+a proxy to the master at ` + enroll.DefaultProxy + `, unless you give --proxy or --target.
+
+With "-" the token is read from standard input. Keys for the object store are taken from
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
+		Example: `  failoverd enroll fd1/database/shop/… --zone b
+  failoverd enroll --token-file token.txt --dry-run
+  failoverd enroll --yes --target php=/etc/shop/db.php - <token.txt`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			token, err := c.readToken(args, tokenFile)
+			if err == nil {
+				err = parseHostOptions(&s.options, roles, proxies, targets)
+			}
+			if err != nil {
+				return usageError(err)
+			}
+			return s.run(cmd.Context(), func(o enroll.Options) ([]string, error) { return enroll.Enroll(cmd.Context(), token, o, &s) })
+		},
+	}
+	s.flags(cmd)
+	f := cmd.Flags()
+	f.StringVar(&tokenFile, "token-file", "", "read the token from this `file`")
+	f.StringSliceVar(&roles, "role", nil, "take only these of the token's roles, `ROLE,...`")
+	f.StringArrayVar(&proxies, "proxy", nil, "web: lead connections to this port to the master, as `[PRODUCT=]HOST:PORT`; may be repeated")
+	f.StringArrayVar(&targets, "target", nil, "web: keep a file up to date, as `KIND=PATH`; KIND is php, env, django.py or database.yml")
+	f.StringVar(&s.options.BackupStore, "backup-store", "", "dump: the `URL` of the store for backups (default: the watchers' store)")
+	return cmd
+}
+
+// maxTokenSize is far more than a token has.
+const maxTokenSize = 64 << 10
+
+// readToken returns the token from the argument, from standard input if that is "-", or from the file.
+func (c *cli) readToken(args []string, path string) (api.Token, error) {
+	if (len(args) == 0) == (path == "") {
+		return api.Token{}, errors.New("give the token once: as the argument, with --token-file, or with \"-\" on standard input")
+	}
+	from := c.in
+	switch source := cmp.Or(append(args, path)...); {
+	case source == "-":
+	case path == "":
+		return api.ParseToken(source)
+	default:
+		file, err := os.Open(path)
+		if err != nil {
+			return api.Token{}, fmt.Errorf("--token-file: %w", err)
+		}
+		defer file.Close()
+		from = file
+	}
+	text, err := io.ReadAll(io.LimitReader(from, maxTokenSize))
+	if err != nil {
+		return api.Token{}, fmt.Errorf("read the token: %w", err)
+	}
+	return api.ParseToken(string(textfile.Decode(text)))
+}
+
+// parseHostOptions adds the values of --role, --proxy and --target to o.
+func parseHostOptions(o *enroll.Options, roles, proxies, targets []string) (err error) {
+	if len(roles) > 0 {
+		if o.Roles, err = api.ParseHostRoles(roles); err != nil {
+			return fmt.Errorf("--role: %w", err)
+		}
+	}
+	for _, text := range proxies {
+		one, err := proxy.Parse(text)
+		if err != nil {
+			return fmt.Errorf("--proxy: %w", err)
+		}
+		o.Proxies = append(o.Proxies, one)
+	}
+	for _, text := range targets {
+		one, err := enroll.ParseTarget(text)
+		if err != nil {
+			return fmt.Errorf("--target: %w", err)
+		}
+		o.Targets = append(o.Targets, one)
+	}
+	return nil
+}
+
+func (c *cli) tlsRefreshCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "refresh",
+		Short: "Renew this enrolled host's certificates when due, and its list of watchers",
+		Long: `Asks the leader with each certificate of this host. One that has less than half a year left
+is replaced; its key stays. /etc/failoverd/watchers gets the present watchers.
+failoverd-refresh.timer runs this every minute on an enrolled host.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			changed, err := enroll.Refresh(cmd.Context())
+			for _, line := range changed {
+				c.println(line)
+			}
+			return err
+		},
+	}
+}

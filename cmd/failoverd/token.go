@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+func (c *cli) tokenCommand() *cobra.Command {
+	return commandGroup("token", "Create, list and revoke the tokens with which hosts enroll",
+		c.tokenCreateCommand(), c.tokenListCommand(), c.tokenRevokeCommand())
+}
+
+func (c *cli) tokenCreateCommand() *cobra.Command {
+	var (
+		roles   []string
+		product string
+		life    time.Duration
+		output  format
+	)
+	cmd := &cobra.Command{
+		Use:   "create --role ROLE,... [--product PRODUCT]",
+		Short: "Print a token with which one host can enroll",
+		Long: `Prints a token for "failoverd enroll". It works once, for the roles and the product that it
+names, until it expires. Treat it as a password: a database or dump server gets failoverd's
+MySQL accounts with it, and a watcher gets the signing keys too.
+
+  watcher    one of the three watchers
+  database   a MySQL server. The first of a product becomes its master, the second its candidate
+  dump       a MySQL server as the dump slave, with the service that takes the backups
+  web        a web server that follows the master. Without --product it may follow all products`,
+		Example: `  failoverd token create --role database --product shop
+  failoverd token create --role web --product shop --for 10m | ssh web1 sudo failoverd enroll --yes -`,
+		Args: cobra.NoArgs,
+		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
+			parsed, err := api.ParseHostRoles(roles)
+			if err != nil {
+				return usagef("--role: %w", err)
+			}
+			token, err := client.CreateToken(ctx, api.TokenRequest{Roles: parsed, Product: product, For: life.String()})
+			if err != nil {
+				return err
+			}
+			if output != asTable {
+				return c.encode(output, token)
+			}
+			c.println(token.Token)
+			return nil
+		}),
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&roles, "role", nil, "what the host becomes, `ROLE,...`: watcher, database, dump, web")
+	f.StringVar(&product, "product", "", "the `product` of its MySQL server or its applications")
+	f.DurationVar(&life, "for", time.Hour, "how long the token can be used, at most 7d")
+	formatFlag(cmd, &output)
+	return c.remote(cmd)
+}
+
+func (c *cli) tokenListCommand() *cobra.Command {
+	var output format
+	cmd := &cobra.Command{
+		Use:   "ls",
+		Short: "List the tokens of the last week, and who used them",
+		Args:  cobra.NoArgs,
+		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
+			tokens, err := client.Tokens(ctx)
+			if err != nil {
+				return err
+			}
+			if output != asTable {
+				return c.encode(output, tokens)
+			}
+			c.printTokens(tokens)
+			return nil
+		}),
+	}
+	formatFlag(cmd, &output)
+	return c.remote(cmd)
+}
+
+func (c *cli) printTokens(tokens []api.TokenInfo) {
+	if len(tokens) == 0 {
+		c.println("There are no tokens. \"failoverd token create\" makes one.")
+		return
+	}
+	var t table
+	t.head("ID", "ROLES", "PRODUCT", "STATE", "HOST", "EXPIRES", "CREATED BY")
+	for _, token := range tokens {
+		t.row(plain(token.ID), plain(journal.JoinRoles(token.Roles, ",")), plain(token.Product), plain(string(token.State)), plain(token.Host),
+			plain(token.Until.UTC().Format("2006-01-02 15:04Z")), plain(token.By))
+	}
+	c.printTable(t)
+	for _, token := range tokens {
+		if token.State == api.TokenWaiting {
+			c.sayf("", "%s is the master of %s, which waits for its second server: \"failoverd token create --role database --product %[2]s\"",
+				token.Host, token.Product)
+		}
+	}
+}
+
+func (c *cli) tokenRevokeCommand() *cobra.Command {
+	return c.remote(&cobra.Command{
+		Use:   "revoke ID",
+		Short: "Take a token back",
+		Long: `Takes a token back, by the ID that "failoverd token ls" shows. A host that has used it keeps
+its certificates: "failoverd tls revoke" ends those. If its MySQL server still waits for the
+second server of its product, another one can become the master.`,
+		Args: cobra.ExactArgs(1),
+		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
+			id := args[0]
+			if token, err := api.ParseToken(id); err == nil { // its secret does not belong in a URL
+				id = token.ID()
+			}
+			if err := client.RevokeToken(ctx, id); err != nil {
+				return err
+			}
+			c.printf("token %s is revoked\n", id)
+			return nil
+		}),
+	})
+}

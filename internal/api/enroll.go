@@ -1,0 +1,143 @@
+package api
+
+import (
+	"context"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+// CARequest asks for the CA file that a token pins. A host sends it before it trusts the watcher, so it has no secret.
+type CARequest struct {
+	Pin string `json:"pin"`
+}
+
+// CAReply has the installation's ca.crt. The host must compare its Pin with the token's.
+type CAReply struct {
+	CA string `json:"ca"`
+}
+
+// EnrollRequest uses a token. The host that used it may send the same request again.
+type EnrollRequest struct {
+	// Secret, Product and Roles are the token's. Roles may be fewer.
+	Secret  string             `json:"secret"`
+	Product string             `json:"product,omitempty"`
+	Roles   []journal.HostRole `json:"roles"`
+	// Name, Address and Zone are the host's, for the inventory and for its certificates.
+	Name    string `json:"name"`
+	Address string `json:"address"`
+	Zone    string `json:"zone,omitempty"`
+	// Requests has a certificate signing request in DER for each role of CertificateRoles. A dry run needs none for an unused token.
+	Requests map[string][]byte `json:"requests,omitempty"`
+	// DryRun leaves the token unused, and gets a Grant without certificates and secrets.
+	DryRun bool `json:"dryRun,omitempty"`
+}
+
+// Grant is what a host needs for its roles, and no more.
+type Grant struct {
+	Watchers []Watcher `json:"watchers"`
+	// Master names the product's master, or its first server. It is empty when there is none.
+	Master string `json:"master,omitempty"`
+	// First says that the host's MySQL server becomes the master of a new product. Known says that the inventory has it already.
+	First bool `json:"first,omitempty"`
+	Known bool `json:"known,omitempty"`
+	// Certificates has a chain in PEM for each of the requests.
+	Certificates map[string]string `json:"certificates,omitempty"`
+	Settings
+}
+
+// Settings are the parts of a watcher's configuration that hosts get.
+type Settings struct {
+	// The MySQL accounts. A web server gets none.
+	Probe       Account `json:"probe,omitzero"`
+	Control     Account `json:"control,omitzero"`
+	Replication Account `json:"replication,omitzero"`
+	Dump        Account `json:"dump,omitzero"`
+	// Store is the URL of the primary object store. StoreHasKeys says that the watchers use access keys for it, and no role of the machine.
+	Store        string `json:"store"`
+	StoreHasKeys bool   `json:"storeHasKeys,omitempty"`
+	// StoreKeys are for watchers and dump servers.
+	StoreKeys StoreKeys `json:"storeKeys,omitzero"`
+	// PublicKeys verify the published config.
+	PublicKeys string `json:"publicKeys,omitempty"`
+	// SigningKeys are for watchers alone.
+	SigningKeys SigningKeys `json:"signingKeys,omitzero"`
+	// NotShared lists the keys of the leader's watcher.yaml that a new watcher does not get, such as notify.
+	NotShared []string `json:"notShared,omitempty"`
+}
+
+// Account is a MySQL account.
+type Account struct {
+	User     string `json:"user"`
+	Password string `json:"password,omitempty"`
+}
+
+// StoreKeys are the access keys of an S3 store.
+type StoreKeys struct {
+	Access string `json:"access"`
+	Secret string `json:"secret"`
+}
+
+// SigningKeys are the keys that all watchers of an installation share, in PEM.
+type SigningKeys struct {
+	// Publish signs the published config.
+	Publish string `json:"publish"`
+	// IssuerCert and IssuerKey are the intermediate CA, which signs the certificates of hosts.
+	IssuerCert string `json:"issuerCert"`
+	IssuerKey  string `json:"issuerKey"`
+}
+
+// EnrollServerRequest brings the MySQL server of an enrolled host into its product. Repeat it while it gets AdmissionWaiting.
+type EnrollServerRequest struct {
+	Port int `json:"port"`
+	// Empty says that the server has no data and no source.
+	Empty bool `json:"empty,omitempty"`
+}
+
+// RefreshReply has what an enrolled host keeps up to date.
+type RefreshReply struct {
+	Watchers []Watcher `json:"watchers"`
+	// Certificate is the chain in PEM that replaces the caller's. It is empty until a renewal is due.
+	Certificate string `json:"certificate,omitempty"`
+}
+
+// CertificateRoles returns the roles of the certificates that a host with these roles gets.
+func CertificateRoles(roles []journal.HostRole) (all []string) {
+	needs := map[journal.HostRole][]string{journal.WatcherHost: {pki.RoleWatcher}, journal.DatabaseHost: {pki.RoleGuard},
+		journal.DumpHost: {pki.RoleGuard, pki.RoleDump}, journal.WebHost: {pki.RoleFollower}}
+	for _, role := range roles {
+		all = append(all, needs[role]...)
+	}
+	return all
+}
+
+// CertificateFor describes an enrolled host's certificate. A watcher's names its address, and any other is bound to the product.
+func CertificateFor(role, product, name, address string) pki.Request {
+	request := pki.Request{Role: role, Name: name}
+	if role == pki.RoleWatcher {
+		request.Hosts = []string{address}
+	} else if product != "" {
+		request.Products = []string{product}
+	}
+	return request
+}
+
+// CA returns the CA file with this pin.
+func (c *Client) CA(ctx context.Context, pin string) (CAReply, error) {
+	return call[CAReply](ctx, c, "/v1/enroll/ca", CARequest{Pin: pin}, false)
+}
+
+// Enroll uses a token. It is safe to retry.
+func (c *Client) Enroll(ctx context.Context, ask EnrollRequest) (Grant, error) {
+	return call[Grant](ctx, c, "/v1/enroll", ask, false)
+}
+
+// EnrollServer takes the next step that brings the caller's MySQL server into its product. It is safe to retry.
+func (c *Client) EnrollServer(ctx context.Context, ask EnrollServerRequest) (Admission, error) {
+	return call[Admission](ctx, c, "/v1/enroll/server", ask, false)
+}
+
+// Refresh returns the present watchers, and a new certificate for the caller when it needs one.
+func (c *Client) Refresh(ctx context.Context) (RefreshReply, error) {
+	return call[RefreshReply](ctx, c, "/v1/refresh", struct{}{}, false)
+}

@@ -1,0 +1,21 @@
+package server
+
+import (
+	"context"
+
+	"github.com/failoverd/failoverd/internal/api"
+)
+
+func (h *handler) tokens(context.Context, *call) (any, error) { return h.Control.Tokens(), nil }
+
+func (h *handler) revokeToken(ctx context.Context, c *call) (any, error) {
+	return api.Ack{OK: true}, h.Control.RevokeToken(ctx, c.caller(), c.request.PathValue("id"))
+}
+
+// refresh answers an enrolled host's timer. A renewed certificate is for the key that the connection has proved.
+func (h *handler) refresh(_ context.Context, c *call) (any, error) {
+	if c.request.TLS == nil {
+		return nil, api.BadRequestf("a certificate is renewed only over a connection that shows it")
+	}
+	return h.Control.Refresh(c.caller(), c.request.TLS.PeerCertificates[0])
+}

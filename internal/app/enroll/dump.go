@@ -1,0 +1,66 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/mysql/local"
+)
+
+// planDump adds the steps that start the dump service beside the host's MySQL server.
+func (h *host) planDump(p *Plan, grant api.Grant, facts local.Facts) {
+	store, keys := cmp.Or(h.BackupStore, grant.Store), h.StoreKeys
+	hasKeys := isBucket(store) && keys != api.StoreKeys{}
+	if !hasKeys && store == grant.Store && grant.StoreHasKeys {
+		keys, hasKeys = grant.StoreKeys, true
+		p.note("The dump service gets the watchers' keys for the store. For keys of its own, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")
+	}
+	files := append(p.storeDirectory(dumpUnit, store), secret("mysql", grant.Dump.Password))
+	if hasKeys {
+		files = append(files, secret("aws-access-key", keys.Access), secret("aws-secret-key", keys.Secret))
+	}
+	address := "127.0.0.1"
+	if bound := strings.Split(facts.Variables["bind_address"], ","); slices.Contains(bound, h.Address) {
+		address = h.Address
+	}
+	configuration := dumpYAML(h.product, h.Name, net.JoinHostPort(address, facts.Variables["port"]), grant.Dump.User, store, hasKeys)
+	changed := h.configure(p, journal.DumpHost, file{etc("dump.yaml"), configuration, public}, files...)
+	p.add("check the dump service's configuration, its account and its store", func(ctx context.Context) error {
+		if _, err := command(ctx, "systemctl", "daemon-reload"); err != nil {
+			return err
+		}
+		return check(ctx, "backup", "run", "--check")
+	})
+	p.start(dumpUnit, changed)
+	h.outcome = append(h.outcome, fmt.Sprintf("Backups go to %s. For encryption and restore drills, see %s.", store, etc("dump.yaml")))
+}
+
+// dumpYAML returns the configuration of a dump service.
+func dumpYAML(product, server, addr, user, store string, hasKeys bool) string {
+	keys := ""
+	if hasKeys {
+		keys = "    s3: {accessKey: {credential: aws-access-key}, secretKey: {credential: aws-secret-key}}\n"
+	}
+	return fmt.Sprintf(`%s# Edit it as you need: docs/configuration.md has all keys. Check it with: failoverd backup run --check
+product: %s
+server: {name: %s, addr: %s}
+mysql: {user: %s, password: {credential: mysql}}
+watchers:
+  endpoints: [%s]
+  tls: {ca: ca.crt, cert: dump.crt, key: dump.key}
+stores:
+  - name: store
+    url: %s
+%s# Backups hold everything, password hashes included. age-keygen makes a pair of keys: keep the identity in a safe too.
+# encryption: {recipients: [age1...], identity: identity.txt}
+# A weekly restore drill needs room for a full copy of the data.
+# drill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
+log: {level: info, json: true}
+`, header, quote(product), quote(server), quote(addr), quote(user), watchersFile, quote(store), keys)
+}

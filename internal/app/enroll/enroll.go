@@ -1,0 +1,217 @@
+package enroll
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+// machineRoles are the roles of the certificates that a host can have. Each is in /etc/failoverd as ROLE.crt and ROLE.key.
+var machineRoles = []string{pki.RoleWatcher, pki.RoleGuard, pki.RoleDump, pki.RoleFollower}
+
+// Enroll gives this host the roles of a token. It returns what the person should know afterwards, a sentence each.
+// After a *StepError the same call continues. After any other error nothing has changed on the host.
+func Enroll(ctx context.Context, token api.Token, o Options, console Console) (outcome []string, err error) {
+	if len(o.Roles) == 0 {
+		o.Roles = token.Roles
+	}
+	unlock, err := lockHost(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	h, err := newHost(o, token.Product, token.Endpoints[0], console)
+	if err != nil {
+		return nil, err
+	}
+	e := enrollment{host: h, token: token}
+	if exists(e.state("done")) && !slices.ContainsFunc(h.Roles, func(r journal.HostRole) bool { return !slices.Contains(h.finished, r) }) {
+		return []string{h.Name + " has finished its enrollment with this token: nothing was changed."}, nil
+	}
+	if err := e.connect(ctx); err != nil {
+		return nil, err
+	}
+	preview, err := e.plan(ctx, true)
+	if err != nil {
+		return nil, err
+	}
+	if run, err := console.Propose(ctx, preview); err != nil || !run {
+		return nil, err
+	}
+	if err := e.run(ctx, preview); err != nil {
+		return nil, err
+	}
+	return h.outcome, nil
+}
+
+// enrollment is the use of one token by this host.
+type enrollment struct {
+	*host
+	token api.Token
+	// ca is the file that the token pins. watchers trusts it, and shows no certificate.
+	ca       string
+	watchers *api.Client
+}
+
+// state returns the path of a file that belongs to this token.
+func (e *enrollment) state(name string) string { return filepath.Join(stateDir, e.token.ID(), name) }
+
+// connect gets the CA that the token pins. The token's secret goes only to a watcher with a certificate of that CA.
+func (e *enrollment) connect(ctx context.Context) error {
+	// Nothing secret is sent on this connection, and its answer is checked against the pin.
+	stranger, err := api.NewClient(e.token.Endpoints, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true})
+	if err != nil {
+		return usagef("the token is damaged: %w", err)
+	}
+	reply, err := stranger.CA(ctx, e.token.Pin)
+	if errors.Is(err, api.ErrUnreachable) {
+		return api.Errorf(api.Internal, "%v", err).WithHelp("this host must reach the watchers at their port 7480")
+	}
+	if err != nil {
+		return err
+	}
+	roots := x509.NewCertPool()
+	if api.Pin([]byte(reply.CA)) != e.token.Pin || !roots.AppendCertsFromPEM([]byte(reply.CA)) {
+		return refusef("%s has another CA than the token pins, so the token was not sent", strings.Join(e.token.Endpoints, " or "))
+	}
+	if present, err := os.ReadFile(caFile); err == nil && string(present) != reply.CA {
+		return refusef("this host belongs to another installation: %s is not the CA that the token pins", caFile).
+			WithHelp("take a token of this host's own watchers. To move the host, purge the package and install it again")
+	}
+	e.ca = reply.CA
+	e.watchers, err = api.NewClient(e.token.Endpoints, pki.RequireRole(&tls.Config{MinVersion: tls.VersionTLS13, RootCAs: roots},
+		pki.RoleWatcher))
+	if err == nil {
+		e.watchers.Via = api.ViaCLI
+	}
+	return err
+}
+
+// run uses the token up and sets the host up. approved is the plan that the person saw.
+func (e *enrollment) run(ctx context.Context, approved Plan) error {
+	const use = "make this host's keys, and use the token"
+	plan, err := e.plan(ctx, false)
+	if err == nil && plan.Restarts && !approved.Restarts {
+		err = errors.New("MySQL has changed meanwhile, and needs a restart that you were not asked about")
+	}
+	if err != nil {
+		return &StepError{Step: use, Err: err}
+	}
+	e.console.Done(use)
+	if err := plan.run(ctx, e.console); err != nil {
+		return err
+	}
+	for _, role := range machineRoles {
+		if err := os.Remove(e.state(role + ".key")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return errors.Join(e.finish(), file{e.state("done"), "", private}.write())
+}
+
+// plan asks the watchers, and returns the steps. A preview leaves the token unused and the host unchanged: its steps cannot run.
+func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
+	p := Plan{Title: e.title()}
+	e.outcome = nil
+	ask := api.EnrollRequest{Secret: e.token.Secret, Product: e.product, Roles: e.Roles, Name: e.Name, Address: e.Address, Zone: e.Zone,
+		Requests: map[string][]byte{}, DryRun: preview}
+	keys := map[string]string{}
+	for _, role := range api.CertificateRoles(e.Roles) {
+		var err error
+		if keys[role], ask.Requests[role], err = e.key(role, !preview); err != nil {
+			return p, err
+		}
+	}
+	grant, err := e.watchers.Enroll(ctx, ask)
+	if err != nil {
+		return p, err
+	}
+	files := []file{{caFile, e.ca, public}, watchersList(grant.Watchers)}
+	for _, role := range api.CertificateRoles(e.Roles) {
+		if err := e.checkSameOwner(role); err != nil {
+			return p, err
+		}
+		files = append(files, file{etc(role + ".key"), keys[role], keyMode(role)}, file{etc(role + ".crt"), grant.Certificates[role], public})
+	}
+	p.write(files...)
+	if e.is(journal.WatcherHost) {
+		e.planWatcher(&p, grant)
+	}
+	if err := e.planServices(ctx, &p, grant); err != nil {
+		return p, err
+	}
+	p.start(refreshTimer, false)
+	return p, nil
+}
+
+// planServices adds the steps of the host's roles other than watcher.
+func (h *host) planServices(ctx context.Context, p *Plan, grant api.Grant) error {
+	if h.hasMySQL() {
+		if err := h.planDatabase(ctx, p, grant); err != nil {
+			return err
+		}
+	}
+	if h.is(journal.WebHost) {
+		return h.planWeb(ctx, p, grant)
+	}
+	return nil
+}
+
+// keyMode returns the mode of a certificate's key. The guard and the follower run as root.
+func keyMode(role string) fs.FileMode {
+	if role == pki.RoleWatcher || role == pki.RoleDump {
+		return forService
+	}
+	return private
+}
+
+// key returns this enrollment's private key for a role, and its signing request. Without create both are empty if there is no key yet.
+// The key is on disk before the watchers hear of it, because only its owner may repeat the enrollment.
+func (e *enrollment) key(role string, create bool) (pem string, request []byte, err error) {
+	path := e.state(role + ".key")
+	content, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		if !create {
+			return "", nil, nil
+		}
+		if content, err = pki.NewKey(); err == nil {
+			err = file{path, string(content), private}.write()
+		}
+	}
+	if err != nil {
+		return "", nil, err
+	}
+	key, err := pki.ParseKey(content)
+	if err != nil {
+		return "", nil, fmt.Errorf("%s: %w", path, err)
+	}
+	request, err = x509.CreateCertificateRequest(rand.Reader,
+		&x509.CertificateRequest{Subject: pkix.Name{CommonName: api.HashSecret(e.token.Secret)}}, key)
+	return string(content), request, err
+}
+
+// checkSameOwner refuses to replace a certificate by one with another name or product, which the host's configuration would not fit.
+func (e *enrollment) checkSameOwner(role string) error {
+	path, wanted := etc(role+".crt"), api.CertificateFor(role, e.product, e.Name, e.Address)
+	present, err := pki.Inspect(path)
+	if err != nil || present.Name == wanted.Name && slices.Equal(present.Products, wanted.Products) &&
+		slices.Equal(present.Hosts, wanted.Hosts) {
+		return nil
+	}
+	return refusef("this host is enrolled already: %s is for %s", path, strings.Join(slices.Concat([]string{present.Name}, present.Hosts,
+		present.Products), ", ")).WithHelp("a host has one name, one address and one product. To start over, " +
+		"purge the package and install it again")
+}

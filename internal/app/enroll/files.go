@@ -1,0 +1,145 @@
+package enroll
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/google/renameio/v2"
+)
+
+// The places on a host.
+const (
+	etcDir   = "/etc/failoverd"
+	unitsDir = "/etc/systemd/system"
+	// stateDir has a directory for each token, with the keys of an enrollment that is not finished.
+	stateDir = "/var/lib/failoverd-enroll"
+
+	caFile       = etcDir + "/ca.crt"
+	watchersFile = etcDir + "/watchers"
+	// enrolledFile lists the roles that the host has finished, one a line.
+	enrolledFile = etcDir + "/enrolled"
+
+	// serviceUser runs the watcher and the dump service.
+	serviceUser = "failoverd"
+)
+
+func etc(name ...string) string { return filepath.Join(etcDir, filepath.Join(name...)) }
+
+// The modes of files. One with the mode forService belongs to the group of serviceUser.
+const (
+	public     fs.FileMode = 0o644
+	forService fs.FileMode = 0o640
+	private    fs.FileMode = 0o600
+)
+
+// file is a file as it should be.
+type file struct {
+	path    string
+	content string
+	mode    fs.FileMode
+}
+
+// header begins each configuration file that is written here.
+const header = "# Written by \"failoverd enroll\" or \"failoverd init\".\n"
+
+// current reports whether the file is there with its content.
+func (f file) current() bool {
+	content, err := os.ReadFile(f.path)
+	return err == nil && bytes.Equal(content, []byte(f.content))
+}
+
+// write replaces the file at once, with its mode and group.
+func (f file) write() error {
+	dirMode := fs.FileMode(0o755)
+	if dir := filepath.Dir(f.path); dir == etc("secrets") || strings.HasPrefix(dir, stateDir) {
+		dirMode = 0o700
+	}
+	if err := mkdir(filepath.Dir(f.path), dirMode); err != nil {
+		return err
+	}
+	pending, err := renameio.NewPendingFile(f.path, renameio.WithTempDir(filepath.Dir(f.path)), renameio.WithStaticPermissions(f.mode))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = pending.Cleanup() }()
+	if f.mode == forService {
+		_, group, err := serviceIDs()
+		if err != nil {
+			return err
+		}
+		if err := pending.Chown(-1, group); err != nil {
+			return err
+		}
+	}
+	if _, err := pending.WriteString(f.content); err != nil {
+		return err
+	}
+	return pending.CloseAtomicallyReplace()
+}
+
+// mkdir makes a directory and its parents with the mode, whatever root's umask is.
+func mkdir(path string, mode fs.FileMode) error {
+	if exists(path) {
+		return nil
+	}
+	if err := mkdir(filepath.Dir(path), mode); err != nil {
+		return err
+	}
+	if err := os.Mkdir(path, mode); err != nil {
+		return err
+	}
+	return os.Chmod(path, mode)
+}
+
+// serviceIDs returns the user and group of serviceUser.
+func serviceIDs() (uid, gid int, err error) {
+	account, err := user.Lookup(serviceUser)
+	if err != nil {
+		return 0, 0, fmt.Errorf("%w: the package creates it, as does \"systemd-sysusers failoverd.sysusers.conf\"", err)
+	}
+	uid, _ = strconv.Atoi(account.Uid)
+	gid, _ = strconv.Atoi(account.Gid)
+	return uid, gid, nil
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+func writeAll(files []file) error {
+	for _, f := range files {
+		if err := f.write(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// write adds a step that writes those of the files that differ. It reports whether there are any.
+func (p *Plan) write(files ...file) bool {
+	var differ []file
+	var names []string
+	for _, f := range files {
+		if f.current() {
+			continue
+		}
+		name := f.path
+		if len(differ) > 0 && strings.HasPrefix(name, etcDir) && strings.HasPrefix(differ[0].path, etcDir) {
+			name = strings.TrimPrefix(name, etcDir+"/")
+		}
+		differ, names = append(differ, f), append(names, name)
+	}
+	if len(differ) > 0 {
+		p.add("write "+strings.Join(names, ", "), func(context.Context) error { return writeAll(differ) })
+	}
+	return len(differ) > 0
+}

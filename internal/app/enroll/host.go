@@ -1,0 +1,205 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/app"
+	"github.com/failoverd/failoverd/internal/follow/proxy"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/mysql/local"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Options are what a person says about this host. All are optional.
+type Options struct {
+	// Name defaults to the short host name, and Address to the one by which the host reaches the watchers.
+	Name, Address, Zone string
+	// Roles are some of the token's. The default is all of them.
+	Roles []journal.HostRole
+	// StoreKeys are this host's own keys for the object store.
+	StoreKeys api.StoreKeys
+	// BackupStore is where a dump server puts the backups. The default is the watchers' store.
+	BackupStore string
+	// Proxies and Targets are what a web server offers to its applications. The default is a proxy at DefaultProxy.
+	Proxies []proxy.Config
+	Targets []Target
+	// Wait is how long a MySQL server may take to come into its product, its clone included.
+	Wait time.Duration
+}
+
+// host is this machine, with what it is to become.
+type host struct {
+	Options
+	product string
+	console Console
+	// finished are the roles that it has from earlier enrollments.
+	finished []journal.HostRole
+	mysql    local.Server
+	// outcome has the last words of the steps, for the person.
+	outcome []string
+}
+
+func (h *host) is(role journal.HostRole) bool { return slices.Contains(h.Roles, role) }
+
+func (h *host) hasMySQL() bool { return h.is(journal.DatabaseHost) || h.is(journal.DumpHost) }
+
+// refusef returns the error of a command that has changed nothing.
+func refusef(format string, args ...any) *api.Error { return api.Errorf(api.Refused, format, args...) }
+
+func usagef(format string, args ...any) error {
+	return &app.ConfigError{Err: fmt.Errorf(format, args...)}
+}
+
+// lockHost makes sure that root runs the only set-up on a host with the package. unlock ends that.
+func lockHost(ctx context.Context) (unlock func(), err error) {
+	if os.Geteuid() != 0 {
+		return nil, refusef("only root can set up a host").WithHelp("run the command with sudo")
+	}
+	dir, err := os.Open(etcDir)
+	if err != nil || !refreshTimer.installed(ctx) {
+		return nil, refusef("this host lacks systemd, or failoverd's units").WithHelp("install the package of this version: see docs/packages.md")
+	}
+	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		return nil, errors.Join(refusef("another \"failoverd init\" or \"failoverd enroll\" runs on this host"), dir.Close())
+	}
+	return func() { _ = dir.Close() }, nil
+}
+
+// newHost completes the options, and checks them. watcher is a watcher's host:port, or empty before there is one.
+func newHost(o Options, product, watcher string, console Console) (*host, error) {
+	h := &host{Options: o, product: product, console: console}
+	listed, _ := os.ReadFile(enrolledFile) // a new host has none
+	for _, role := range strings.Fields(string(listed)) {
+		h.finished = append(h.finished, journal.HostRole(role))
+	}
+	for _, role := range machineRoles {
+		if cert, err := pki.Inspect(etc(role + ".crt")); err == nil {
+			h.Name = cmp.Or(h.Name, cert.Name)
+			h.Address = cmp.Or(append([]string{h.Address}, cert.Hosts...)...)
+		}
+	}
+	if h.Name == "" {
+		name, _ := os.Hostname() // an empty name is refused below
+		h.Name, _, _ = strings.Cut(name, ".")
+	}
+	if h.Address == "" {
+		var err error
+		if h.Address, err = ownAddress(watcher); err != nil {
+			return nil, usagef("%w: give --address, the one by which the other hosts reach this one", err)
+		}
+	}
+	if err := topology.CheckHost(h.Name, h.Address, h.Zone); err != nil {
+		return nil, usagef("%w: see --name, --address and --zone", err)
+	}
+	switch {
+	case !h.is(journal.WebHost) && len(h.Proxies)+len(h.Targets) > 0:
+		return nil, usagef("--proxy and --target are for the role web, and this host becomes %s", journal.JoinRoles(h.Roles, " and "))
+	case !h.is(journal.DumpHost) && h.BackupStore != "":
+		return nil, usagef("--backup-store is for the role dump, and this host becomes %s", journal.JoinRoles(h.Roles, " and "))
+	}
+	return h, nil
+}
+
+// ownAddress returns the address by which this host reaches the watcher. Without a watcher it is the host's only address.
+func ownAddress(watcher string) (string, error) {
+	if watcher != "" {
+		route, err := net.Dial("udp", watcher) // this sends nothing
+		if err != nil {
+			return "", fmt.Errorf("this host has no route to the watcher %s", watcher)
+		}
+		defer route.Close()
+		return route.LocalAddr().(*net.UDPAddr).IP.String(), nil
+	}
+	all, err := net.InterfaceAddrs()
+	if err != nil {
+		return "", err
+	}
+	return onlyAddress(all)
+}
+
+// onlyAddress returns the only IPv4 address that other hosts can reach, or without any the only IPv6 address.
+func onlyAddress(all []net.Addr) (string, error) {
+	var v4, v6 []string
+	for _, address := range all {
+		if network, is := address.(*net.IPNet); is && network.IP.IsGlobalUnicast() && network.IP.To4() != nil {
+			v4 = append(v4, network.IP.String())
+		} else if is && network.IP.IsGlobalUnicast() {
+			v6 = append(v6, network.IP.String())
+		}
+	}
+	if len(v4) == 0 {
+		v4 = v6
+	}
+	if len(v4) != 1 {
+		return "", fmt.Errorf("this host has %d addresses (%s)", len(v4), strings.Join(v4, ", "))
+	}
+	return v4[0], nil
+}
+
+// title says what the host becomes.
+func (h *host) title() string {
+	names := map[journal.HostRole]string{journal.WatcherHost: "a watcher", journal.DatabaseHost: "a database server of " + h.product,
+		journal.DumpHost: "the dump server of " + h.product, journal.WebHost: strings.TrimSuffix("a web server of "+h.product, " of ")}
+	var roles []string
+	for _, role := range h.Roles {
+		roles = append(roles, names[role])
+	}
+	return fmt.Sprintf("%s (%s) becomes %s", h.Name, h.Address, strings.Join(roles, " and "))
+}
+
+// configure adds a step that writes a service's configuration file and the files that it names. It reports whether any differs.
+// A configuration that a person wrote, or may have edited since an enrollment, is kept with all its files.
+func (h *host) configure(p *Plan, role journal.HostRole, configuration file, others ...file) (changed bool) {
+	present, err := os.ReadFile(configuration.path)
+	if err == nil && (slices.Contains(h.finished, role) || !strings.HasPrefix(string(present), header)) {
+		if !configuration.current() {
+			p.note("%s is kept as it is. Move it away first to get a new one.", configuration.path)
+		}
+		return false
+	}
+	return p.write(append(others, configuration)...)
+}
+
+// finish records the host's roles.
+func (h *host) finish() error {
+	all := slices.DeleteFunc(slices.Clone(journal.HostRoles), func(role journal.HostRole) bool {
+		return !h.is(role) && !slices.Contains(h.finished, role)
+	})
+	return file{enrolledFile, journal.JoinRoles(all, "\n") + "\n", public}.write()
+}
+
+// client returns a client for the watchers, with the host's certificate of this name.
+func client(certificate string) (*api.Client, error) {
+	_, config, err := pki.LoadTLS(caFile, etc(certificate+".crt"), etc(certificate+".key"))
+	if err != nil {
+		return nil, err
+	}
+	c, err := api.NewClient([]string{watchersFile}, config)
+	if err == nil {
+		c.Via, c.RetryFor = api.ViaCLI, 15*time.Second // a watcher may be starting
+	}
+	return c, err
+}
+
+// watchersList returns the file with the watchers' addresses.
+func watchersList(watchers []api.Watcher) file {
+	var urls []string
+	for _, w := range watchers {
+		if w.API != "" {
+			urls = append(urls, w.API+"\n")
+		}
+	}
+	slices.Sort(urls)
+	return file{watchersFile, "# The watchers. \"failoverd tls refresh\" keeps this list current.\n" + strings.Join(urls, ""), public}
+}

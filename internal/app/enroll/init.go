@@ -1,0 +1,268 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/app/serve"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/publish"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Installation is what a person says about a new installation.
+type Installation struct {
+	// Store is the URL of the object store.
+	Store string
+	// Product, if not empty, is the product whose master the MySQL server of this host becomes.
+	Product string
+	// Operator is the name in the first operator's certificate.
+	Operator string
+}
+
+const (
+	// begunMark says that init has made this host's CA, and foundedMark that its watcher has led a cluster. It must never found another.
+	begunMark   = stateDir + "/init/begun"
+	foundedMark = stateDir + "/init/founded"
+	// operator is the name of the files of the first operator's certificate.
+	operator = "operator"
+)
+
+// Init makes this host the first watcher of a new installation. Its results are those of Enroll.
+func Init(ctx context.Context, in Installation, o Options, console Console) (outcome []string, err error) {
+	o.Roles = []journal.HostRole{journal.WatcherHost}
+	if in.Product != "" {
+		o.Roles = append(o.Roles, journal.DatabaseHost)
+	}
+	if in.Product != "" && !topology.IsName(in.Product) {
+		return nil, usagef("--product %q: a name has only letters, digits, dots, dashes and underscores", in.Product)
+	}
+	if err := s3.CheckURL(in.Store); err != nil {
+		return nil, usagef("--store: %w", err)
+	}
+	unlock, err := lockHost(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	if !exists(begunMark) && (exists(caFile) || exists(etc("watcher.yaml")) || exists(watcherData+"/raft.db")) {
+		return nil, refusef("this host belongs to an installation already: it has %s, watcher.yaml or a watcher's data", caFile).
+			WithHelp("\"failoverd init\" runs once, on the first host. Others take a token: \"failoverd token create\" on a watcher")
+	}
+	h, err := newHost(o, in.Product, "", console)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(h.Roles, func(role journal.HostRole) bool { return !slices.Contains(h.finished, role) }) {
+		return []string{h.Name + " is set up already: nothing was changed."}, nil
+	}
+	plan, settings, err := h.planInit(in)
+	if err != nil {
+		return nil, err
+	}
+	// The MySQL server enrolls as any other does, once there is a watcher to ask. Its steps are shown now.
+	preview, server := plan, *h
+	preview.Steps, server.Roles = slices.Clone(plan.Steps), h.Roles[1:]
+	if err := server.planServices(ctx, &preview, api.Grant{First: true, Settings: settings}); err != nil {
+		return nil, err
+	}
+	if in.Product != "" {
+		preview.start(refreshTimer, false)
+	}
+	if run, err := console.Propose(ctx, preview); err != nil || !run {
+		return nil, err
+	}
+	if err := plan.run(ctx, console); err != nil {
+		return nil, err
+	}
+	if in.Product != "" {
+		server.finished = append(server.finished, journal.WatcherHost)
+		if err := server.enrollSelf(ctx, preview); err != nil {
+			return nil, err
+		}
+	}
+	outcome = append(server.outcome, fmt.Sprintf("Move %s to a safe place off this host. Only new certificates for people need it.",
+		etc("ca.key")))
+	return outcome, h.finish()
+}
+
+// planInit returns the steps that found the installation, and the settings that they give the watcher.
+func (h *host) planInit(in Installation) (Plan, api.Settings, error) {
+	p := Plan{Title: h.title() + ", and founds an installation"}
+	if present, err := pki.Inspect(etc("watcher.crt")); err == nil && (present.Name != h.Name || !slices.Contains(present.Hosts, h.Address)) {
+		return p, api.Settings{}, refusef("init began here with the name %s and the address %s", present.Name, strings.Join(present.Hosts, ", ")).
+			WithHelp("give the same again. To start over, purge the package and install it again")
+	}
+	account := func(user, secret string) api.Account {
+		present, _ := os.ReadFile(etc("secrets", secret)) // servers may have it already
+		return api.Account{User: user, Password: cmp.Or(strings.TrimSpace(string(present)), newPassword())}
+	}
+	settings := api.Settings{Store: in.Store, Probe: account("failoverd_probe", "probe"), Control: account("failoverd", "control"),
+		Replication: account("failoverd_repl", "replication"), Dump: account("failoverd_dump", "dump")}
+	if isBucket(in.Store) {
+		p.add("test the store "+in.Store, func(ctx context.Context) error { return h.testStore(ctx, in.Store) })
+	}
+	p.add(fmt.Sprintf("create the CA, the issuer, the signing key, and certificates for this watcher and the operator %s", in.Operator),
+		func(context.Context) error { return h.createKeys(in.Operator) })
+	self := []api.Watcher{h.member()}
+	if !exists(watchersFile) {
+		p.write(watchersList(self))
+	}
+	changed := h.configureWatcher(&p, settings, self, operator)
+	if !exists(foundedMark) {
+		p.add("let the watcher found the cluster", func(context.Context) error { return serve.MarkFirstStart(watcherData) })
+	}
+	p.start(watcherUnit, changed)
+	p.add("wait until a watcher leads", func(ctx context.Context) error {
+		c, err := OperatorClient()
+		if err != nil {
+			return err
+		}
+		if _, err := c.Tokens(ctx); err != nil { // only a leader answers
+			return watcherUnit.withLog(ctx, err)
+		}
+		return file{foundedMark, "", private}.write()
+	})
+	if in.Product == "" { // else the server's enrollment does it
+		p.start(refreshTimer, false)
+	}
+	return p, settings, nil
+}
+
+// newPassword returns a password that fits CHANGE REPLICATION SOURCE, and has every kind of character that validate_password asks for.
+func newPassword() string { return rand.Text() + "-a1Z" }
+
+// testStore sees that the watchers can publish in the store, before anything names it.
+func (h *host) testStore(ctx context.Context, url string) error {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	store, err := s3.Open(ctx, url, s3.Options{AccessKeyID: h.StoreKeys.Access, SecretAccessKey: h.StoreKeys.Secret})
+	if err == nil {
+		err = s3.SelfTest(ctx, store, "selftest/"+h.Name+"/")
+	}
+	if err != nil && h.StoreKeys == (api.StoreKeys{}) {
+		return fmt.Errorf("%w. If the host has no IAM role, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; sudo drops them", err)
+	}
+	return err
+}
+
+// createKeys makes whatever is missing of the installation's keys and this host's certificates.
+func (h *host) createKeys(operatorName string) error {
+	if err := (file{begunMark, "", private}).write(); err != nil {
+		return err
+	}
+	caKey := etc("ca.key")
+	for _, pair := range []struct {
+		name   string
+		create func(cert, key string) error
+	}{
+		{"ca", pki.CreateCA},
+		{"issuer", func(cert, key string) error { return pki.CreateIssuer(caFile, caKey, cert, key) }},
+		{operator, func(cert, key string) error {
+			return pki.Issue(caFile, caKey, cert, key, pki.Request{Role: pki.RoleOperator, Name: operatorName})
+		}},
+		{pki.RoleWatcher, h.createWatcherPair},
+	} {
+		cert, key := etc(pair.name+".crt"), etc(pair.name+".key")
+		if exists(cert) {
+			continue
+		}
+		// A key is written before its certificate, so nothing has used one that is alone.
+		if err := os.Remove(key); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if err := pair.create(cert, key); err != nil {
+			return err
+		}
+	}
+	issuerKey, err := os.ReadFile(etc("issuer.key"))
+	if err != nil {
+		return err
+	}
+	if err := (file{etc("issuer.key"), string(issuerKey), forService}).write(); err != nil || exists(etc("publish.key")) {
+		return err
+	}
+	key, err := publish.GenerateKey()
+	if err != nil {
+		return err
+	}
+	pem, err := key.PEM()
+	if err != nil {
+		return err
+	}
+	return file{etc("publish.key"), string(pem), forService}.write()
+}
+
+// createWatcherPair makes the first watcher's key and certificate. The issuer signs it, so that it is renewed as the others are.
+func (h *host) createWatcherPair(certPath, keyPath string) error {
+	issuer, err := pki.LoadIssuer(caFile, etc("issuer.crt"), etc("issuer.key"))
+	if err != nil {
+		return err
+	}
+	pem, err := pki.NewKey()
+	if err != nil {
+		return err
+	}
+	key, err := pki.ParseKey(pem)
+	if err != nil {
+		return err
+	}
+	chain, err := issuer.Sign(key.Public(), api.CertificateFor(pki.RoleWatcher, "", h.Name, h.Address))
+	if err != nil {
+		return err
+	}
+	return writeAll([]file{{keyPath, string(pem), forService}, {certPath, string(chain), public}})
+}
+
+// enrollSelf enrolls the first host's MySQL server, with a token that nobody sees.
+func (h *host) enrollSelf(ctx context.Context, approved Plan) error {
+	e := enrollment{host: h}
+	c, err := OperatorClient()
+	if err != nil {
+		return err
+	}
+	info, err := c.CreateToken(ctx, api.TokenRequest{Roles: h.Roles, Product: h.product, For: "10m"})
+	if err == nil {
+		e.token, err = api.ParseToken(info.Token)
+	}
+	if err == nil {
+		err = e.connect(ctx)
+	}
+	if err != nil {
+		return &StepError{Step: "create a token for this host's MySQL server", Err: err}
+	}
+	return e.run(ctx, approved)
+}
+
+// Missing returns a token request for each host that an installation still lacks: three watchers, and with a product a candidate,
+// a slave and a dump server. tokens are the watchers' records.
+func Missing(watchers int, tokens []api.TokenInfo, product string) (requests []api.TokenRequest) {
+	for ; watchers < 3; watchers++ {
+		request := api.TokenRequest{Roles: []journal.HostRole{journal.WatcherHost}}
+		if product != "" {
+			request = api.TokenRequest{Roles: append(request.Roles, journal.DatabaseHost), Product: product}
+		}
+		requests = append(requests, request)
+	}
+	hasDump := slices.ContainsFunc(tokens, func(t api.TokenInfo) bool {
+		return t.Product == product && t.State == api.TokenUsed && slices.Contains(t.Roles, journal.DumpHost)
+	})
+	if product != "" && len(requests) > 0 && !hasDump {
+		requests = append(requests, api.TokenRequest{Roles: []journal.HostRole{journal.DumpHost, journal.WebHost}, Product: product})
+	}
+	return requests
+}
+
+// OperatorClient returns a client with the certificate that Init has made for the first operator.
+func OperatorClient() (*api.Client, error) { return client(operator) }

@@ -1,0 +1,71 @@
+// Package enroll sets up a host: "failoverd init" founds an installation, and "failoverd enroll" joins one with a token.
+//
+// Both look at the host, make a list of steps, show it, and run it. A step is safe to repeat, and the list is made anew from what
+// the host is like. So the same command again continues after any failure.
+package enroll
+
+import (
+	"context"
+	"fmt"
+)
+
+// Plan is what a command will change on this host.
+type Plan struct {
+	// Title says what the host becomes.
+	Title string
+	Steps []Step
+	// Restarts is true if a step restarts MySQL.
+	Restarts bool
+	// Notes are for the person: what is left as it is, and what is left to do.
+	Notes []string
+}
+
+// Step is one change.
+type Step struct {
+	// Text says what the step does, as an order: "start failoverd-guard".
+	Text string
+	do   func(context.Context) error
+}
+
+// Console shows a command's work to a person.
+type Console interface {
+	// Propose shows the plan. It returns true if the plan is to run.
+	Propose(ctx context.Context, plan Plan) (bool, error)
+	// Waits says what a step waits for.
+	Waits(text string)
+	// Done says that a step is finished.
+	Done(text string)
+}
+
+func (p *Plan) add(text string, do func(context.Context) error) {
+	p.Steps = append(p.Steps, Step{Text: text, do: do})
+}
+
+func (p *Plan) note(format string, args ...any) {
+	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
+}
+
+// StepError says at which step a command stopped. The steps before it are done.
+type StepError struct {
+	Step string
+	Err  error
+}
+
+func (e *StepError) Error() string { return e.Step + ": " + e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *StepError) Unwrap() error { return e.Err }
+
+func (p *Plan) run(ctx context.Context, console Console) error {
+	for _, step := range p.Steps {
+		err := ctx.Err()
+		if err == nil {
+			err = step.do(ctx)
+		}
+		if err != nil {
+			return &StepError{Step: step.Text, Err: err}
+		}
+		console.Done(step.Text)
+	}
+	return nil
+}

@@ -1,0 +1,63 @@
+package enroll
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+// Refresh renews this host's certificates when they are due, and keeps its list of watchers current. It returns what it has changed.
+// The services read the new files by themselves. A certificate that fails does not hold up the others.
+func Refresh(ctx context.Context) (changed []string, err error) {
+	roles := slices.DeleteFunc(slices.Clone(machineRoles), func(role string) bool { return !exists(etc(role + ".crt")) })
+	if len(roles) == 0 || !exists(watchersFile) {
+		return nil, refusef("this host has not enrolled").WithHelp("\"failoverd tls renew\" renews certificates that were made with files")
+	}
+	var failures []error
+	for _, role := range roles {
+		lines, err := refresh(ctx, role)
+		if err != nil {
+			failures = append(failures, fmt.Errorf("%s: %w", etc(role+".crt"), err))
+		}
+		changed = append(changed, lines...)
+	}
+	return changed, errors.Join(failures...)
+}
+
+// refresh asks the leader with the certificate of one role.
+func refresh(ctx context.Context, role string) (changed []string, err error) {
+	c, err := client(role)
+	if err != nil {
+		return nil, err
+	}
+	c.RetryFor, c.AnswerTimeout = 3*time.Second, 3*time.Second // the timer comes again
+	reply, err := c.Refresh(ctx)
+	if err != nil {
+		return nil, err
+	}
+	complete := len(reply.Watchers) > 0 && !slices.ContainsFunc(reply.Watchers, func(w api.Watcher) bool { return w.API == "" })
+	if list := watchersList(reply.Watchers); complete && !list.current() {
+		if err := list.write(); err != nil {
+			return nil, err
+		}
+		changed = append(changed, fmt.Sprintf("%s now lists %d watchers", list.path, len(reply.Watchers)))
+	}
+	if reply.Certificate == "" {
+		return changed, nil
+	}
+	// The old certificate goes only when the new one works with the key and the CA.
+	renewed := file{etc(role + ".crt.new"), reply.Certificate, public}
+	if err := renewed.write(); err != nil {
+		return changed, err
+	}
+	if _, _, err := pki.LoadTLS(caFile, renewed.path, etc(role+".key")); err != nil {
+		return changed, err
+	}
+	return append(changed, "renewed "+etc(role+".crt")), os.Rename(renewed.path, etc(role+".crt"))
+}

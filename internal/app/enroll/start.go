@@ -1,0 +1,74 @@
+package enroll
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/mysql/local"
+)
+
+// start is the state from which a MySQL server comes into its product.
+type start int
+
+const (
+	// firstServer becomes the master of a new product, with whatever data and replicas it has.
+	firstServer start = iota
+	// emptyServer gets the product's data by a clone.
+	emptyServer
+	// chainMember has the product's data: it replicates from one of its servers, or is in the inventory already.
+	chainMember
+)
+
+// users returns the names of failoverd's accounts.
+func users(g api.Grant) []string {
+	return []string{g.Probe.User, g.Control.User, g.Replication.User, g.Dump.User}
+}
+
+// startOf decides how the server called name comes into the product. It refuses every server whose data would be overwritten.
+func startOf(f local.Facts, g api.Grant, name, product string) (start, error) {
+	contents, hasAccounts := f.Contents(users(g)), f.HasAccount(g.Control.User)
+	switch {
+	case f.Unsupported() != "":
+		return 0, refusef("%s", f.Unsupported())
+	case f.InChain() && !f.HasGTIDs():
+		return 0, refusef("%s is in a chain that replicates without GTIDs", name).WithHelp("switch gtid_mode to OFF_PERMISSIVE, " +
+			"ON_PERMISSIVE and ON, each on all servers before the next, and the links to SOURCE_AUTO_POSITION = 1; then enroll the master")
+	case f.Source != "" && (g.First || !hasAccounts):
+		return 0, refusef("%s replicates from %s, and failoverd's accounts have not come from there", name, f.Source).
+			WithHelp("enroll the master of this chain first. If you have, wait until this replica has caught up")
+	case g.First && !f.Writable():
+		return 0, refusef("%s would be the master of %s, and is read-only", name, product).
+			WithHelp("if it is the master, run SET GLOBAL read_only = OFF there. If not, enroll the master first")
+	case g.First && !f.HasGTIDs() && len(f.NotInnoDB) > 0:
+		return 0, refusef("these tables are not InnoDB: %s. With GTIDs a transaction cannot mix them with others, and a clone leaves them empty",
+			strings.Join(f.NotInnoDB, ", ")).WithHelp("ALTER TABLE … ENGINE = InnoDB, and give the same command again")
+	case g.First:
+		return firstServer, nil
+	case f.Source != "", g.Known && hasAccounts:
+		return chainMember, nil
+	case contents == "" && !f.HasReplicas:
+		return emptyServer, nil
+	case contents == "":
+		contents = "replicas"
+	}
+	refusal := refusef("%s has %s, and does not replicate from a server of %s: enroll never overwrites data", name, contents, product)
+	if g.Master == "" {
+		return 0, refusal.WithHelp("the dump slave is a copy. Enroll this server with the role database, or start from an empty one")
+	}
+	return 0, refusal.WithHelp("%s is the master of %s. Give this server a product of its own with another token, or empty it. "+
+		"If %[1]s is still alone and this server should be the master, revoke the token of %[1]s: \"failoverd token ls\"", g.Master, product)
+}
+
+// joinText describes the step that brings the server into the product.
+func (s start) joinText(product, master string) string {
+	switch {
+	case s == firstServer:
+		return "make this server the master of the new product " + product
+	case s == emptyServer && master != "":
+		return fmt.Sprintf("join %s, whose master is %s, and get its data by a clone", product, master)
+	case s == emptyServer:
+		return fmt.Sprintf("wait for the first two servers of %s, and get its data by a clone", product)
+	}
+	return fmt.Sprintf("join %s with the data that this server has", product)
+}

@@ -1,0 +1,111 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+)
+
+// command runs a program and returns what it printed. The error has that too.
+func command(ctx context.Context, program string, args ...string) (string, error) {
+	out, err := exec.CommandContext(ctx, program, args...).CombinedOutput()
+	text := strings.TrimSpace(string(out))
+	if err != nil {
+		return text, cmp.Or(ctx.Err(), fmt.Errorf("%s", cmp.Or(text, program+": "+err.Error())))
+	}
+	return text, nil
+}
+
+// check runs a command of this program that tests a service's configuration as its unit will read it.
+func check(ctx context.Context, args ...string) error {
+	self, err := os.Executable()
+	if err == nil {
+		_, err = command(ctx, self, args...)
+	}
+	return err
+}
+
+// unit is the name of a systemd unit.
+type unit string
+
+const (
+	watcherUnit  unit = "failoverd-watcher"
+	guardUnit    unit = "failoverd-guard"
+	dumpUnit     unit = "failoverd-dump"
+	followUnit   unit = "failoverd-follow"
+	refreshTimer unit = "failoverd-refresh.timer"
+)
+
+func (u unit) property(ctx context.Context, name string) string {
+	value, _ := command(ctx, "systemctl", "show", "--value", "--property", name, string(u)) // without systemd no unit has any
+	return value
+}
+
+func (u unit) installed(ctx context.Context) bool { return u.property(ctx, "LoadState") == "loaded" }
+
+// dropIn returns a drop-in of the service.
+func (u unit) dropIn(name, content string) file {
+	return file{fmt.Sprintf("%s/%s.service.d/%s.conf", unitsDir, u, name), content, public}
+}
+
+// mayWrite returns the drop-in that lets the service write in the directories.
+func (u unit) mayWrite(dirs ...string) file {
+	content := header + "[Service]\n"
+	for _, dir := range dirs {
+		content += "ReadWritePaths=" + unitWord(dir) + "\n"
+	}
+	return u.dropIn("enroll", content)
+}
+
+// unitWord quotes a path for a unit file.
+func unitWord(path string) string { return strconv.Quote(strings.ReplaceAll(path, "%", "%%")) }
+
+// systemctl runs a verb on the unit with the present unit files. Its error has the end of the unit's log.
+func (u unit) systemctl(ctx context.Context, verb string) error {
+	if _, err := command(ctx, "systemctl", "daemon-reload"); err != nil {
+		return err
+	}
+	if _, err := command(ctx, "systemctl", verb, string(u)); err != nil {
+		return u.withLog(ctx, err)
+	}
+	return nil
+}
+
+func (u unit) withLog(ctx context.Context, err error) error {
+	log, _ := command(ctx, "journalctl", "--unit", string(u), "--lines", "8", "--output", "cat", "--no-pager")
+	return fmt.Errorf("%w\n%s", err, log)
+}
+
+// settleTime is how long a service must keep running to count as started. systemd only knows that its program was found.
+const settleTime = time.Second
+
+// start adds a step that enables and starts the unit, and sees that it keeps running. With anew it restarts one that runs.
+func (p *Plan) start(u unit, anew bool) {
+	p.add("start "+string(u), func(ctx context.Context) error {
+		verb := "start"
+		if anew {
+			verb = "restart"
+		}
+		if _, err := command(ctx, "systemctl", "enable", string(u)); err != nil {
+			return err
+		}
+		if err := u.systemctl(ctx, verb); err != nil || u == refreshTimer {
+			return err
+		}
+		process := u.property(ctx, "MainPID")
+		if !retry.Sleep(ctx, settleTime) {
+			return ctx.Err()
+		}
+		if u.property(ctx, "ActiveState") != "active" || u.property(ctx, "MainPID") != process {
+			return u.withLog(ctx, fmt.Errorf("%s does not keep running", u))
+		}
+		return nil
+	})
+}

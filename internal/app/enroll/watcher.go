@@ -1,0 +1,134 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+const (
+	apiPort, raftPort = "7480", "7481"
+	watcherData       = "/var/lib/failoverd"
+)
+
+// member returns this host as a member of the Raft cluster.
+func (h *host) member() api.Watcher {
+	return api.Watcher{ID: h.Name, Raft: net.JoinHostPort(h.Address, raftPort), API: "https://" + net.JoinHostPort(h.Address, apiPort)}
+}
+
+// planWatcher adds the steps that start a watcher and make it a member of the cluster.
+func (h *host) planWatcher(p *Plan, grant api.Grant) {
+	self := h.member()
+	watchers := append(slices.DeleteFunc(slices.Clone(grant.Watchers), func(w api.Watcher) bool { return w.ID == self.ID }), self)
+	changed := h.configureWatcher(p, grant.Settings, watchers, pki.RoleWatcher,
+		file{etc("publish.key"), grant.SigningKeys.Publish, forService},
+		file{etc("issuer.key"), grant.SigningKeys.IssuerKey, forService},
+		file{etc("issuer.crt"), grant.SigningKeys.IssuerCert, public})
+	p.start(watcherUnit, changed)
+	p.add(fmt.Sprintf("join the cluster as watcher number %d", len(watchers)), func(ctx context.Context) error {
+		c, err := client(pki.RoleWatcher)
+		if err != nil {
+			return err
+		}
+		if err := c.Join(ctx, api.JoinRequest{ID: self.ID, Raft: self.Raft}); err != nil {
+			return err
+		}
+		return watchersList(watchers).write()
+	})
+	if len(watchers) < 3 {
+		h.outcome = append(h.outcome, "Enroll a third watcher: until then a failover needs both.")
+	}
+	if len(grant.NotShared) > 0 {
+		h.outcome = append(h.outcome, fmt.Sprintf("The leader's watcher.yaml also has %s. Add the same here, and restart %s.",
+			strings.Join(grant.NotShared, ", "), watcherUnit))
+	}
+}
+
+// configureWatcher adds the steps that write and check a watcher's files. It reports whether they change.
+// Commands on this host use the certificate with the name cli.
+func (h *host) configureWatcher(p *Plan, s api.Settings, watchers []api.Watcher, cli string, keys ...file) (changed bool) {
+	storeKeys := cmp.Or(h.StoreKeys, s.StoreKeys)
+	hasKeys := isBucket(s.Store) && (s.StoreHasKeys || h.StoreKeys != api.StoreKeys{})
+	files := append(keys, secret("probe", s.Probe.Password), secret("control", s.Control.Password),
+		secret("replication", s.Replication.Password), secret("dump", s.Dump.Password))
+	if hasKeys {
+		files = append(files, secret("s3-access-key", storeKeys.Access), secret("s3-secret-key", storeKeys.Secret))
+	}
+	files = append(files, p.storeDirectory(watcherUnit, s.Store)...)
+	if !exists(etc("client.yaml")) {
+		files = append(files, file{etc("client.yaml"),
+			fmt.Sprintf("%sendpoints: [%s]\nca: ca.crt\ncert: %s.crt\nkey: %[3]s.key\n", header, watchersFile, cli), public})
+	}
+	changed = h.configure(p, journal.WatcherHost, file{etc("watcher.yaml"), watcherYAML(h.member(), watchers, s, hasKeys), public}, files...)
+	p.add("check the watcher's configuration and its store", func(ctx context.Context) error {
+		if _, err := command(ctx, "systemctl", "daemon-reload"); err != nil {
+			return err
+		}
+		return check(ctx, "serve", "--check")
+	})
+	return changed
+}
+
+func secret(name, value string) file { return file{etc("secrets", name), value + "\n", private} }
+
+func isBucket(store string) bool { return strings.HasPrefix(store, "s3:") }
+
+// storeDirectory is for a store that is a directory. It adds a step that makes it, and returns the drop-in that opens it to the unit.
+func (p *Plan) storeDirectory(u unit, store string) []file {
+	location, err := url.Parse(store)
+	if err != nil || location.Scheme != "file" {
+		return nil
+	}
+	if !exists(location.Path) {
+		p.add("create the store's directory "+location.Path, func(context.Context) error {
+			owner, group, err := serviceIDs()
+			if err != nil {
+				return err
+			}
+			if err := mkdir(location.Path, 0o755); err != nil {
+				return err
+			}
+			return os.Chown(location.Path, owner, group)
+		})
+	}
+	p.note("The store is the directory %s. It must be one shared file system on all hosts.", location.Path)
+	return []file{u.mayWrite(location.Path)}
+}
+
+// quote returns a text as a YAML string.
+func quote(text string) string { return strconv.Quote(text) }
+
+// watcherYAML returns the configuration of the watcher self.
+func watcherYAML(self api.Watcher, watchers []api.Watcher, s api.Settings, hasKeys bool) string {
+	var b strings.Builder
+	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+	line("%s# Edit it as you need: docs/configuration.md has all keys. Check it with: failoverd serve --check", header)
+	line("id: %s\ndata: %s", quote(self.ID), watcherData)
+	// It listens on all addresses, for its own may come late at a boot, or belong to a NAT.
+	line("raft: {bind: \":%s\", advertise: %s}\napi: {bind: \":%s\"}\nwatchers:", raftPort, quote(self.Raft), apiPort)
+	for _, w := range watchers {
+		line("  - {id: %s, raft: %s, api: %s}", quote(w.ID), quote(w.Raft), quote(w.API))
+	}
+	line("tls: {ca: ca.crt, cert: watcher.crt, key: watcher.key}\nmysql:")
+	line("  probe: {user: %s, password: {credential: probe}}", quote(s.Probe.User))
+	line("  control: {user: %s, password: {credential: control}}", quote(s.Control.User))
+	line("  replication: {user: %s, password: {credential: replication}}", quote(s.Replication.User))
+	line("store: %s", quote(s.Store))
+	if hasKeys {
+		line("s3: {accessKey: {credential: s3-access-key}, secretKey: {credential: s3-secret-key}}")
+	}
+	line("signing: {key: publish.key}\nenroll:\n  issuer: {cert: issuer.crt, key: issuer.key}")
+	line("  dump: {user: %s, password: {credential: dump}}", quote(s.Dump.User))
+	line("log: {level: info, json: true}")
+	return b.String()
+}

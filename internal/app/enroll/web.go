@@ -1,0 +1,169 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/deploy"
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/follow/proxy"
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// DefaultProxy is where the applications of a web server reach the master, unless the person says otherwise.
+const DefaultProxy = "127.0.0.1:6446"
+
+// Target is a file that the follower keeps up to date.
+type Target struct {
+	// Kind names one of the templates in deploy/templates, such as php.
+	Kind, Path string
+}
+
+// TargetKinds lists the kinds of a Target. The other templates are for programs that need a reload.
+var TargetKinds = []string{"php", "env", "django.py", "database.yml"}
+
+// ParseTarget reads a target as the command line has it, KIND=PATH.
+func ParseTarget(text string) (Target, error) {
+	kind, path, _ := strings.Cut(text, "=")
+	if !slices.Contains(TargetKinds, kind) || !filepath.IsAbs(path) || strings.HasSuffix(path, "/") {
+		return Target{}, fmt.Errorf("%q is not KIND=/PATH/OF/FILE, where KIND is one of %s", text, strings.Join(TargetKinds, ", "))
+	}
+	return Target{Kind: kind, Path: filepath.Clean(path)}, nil
+}
+
+// template returns the template of the target's kind for a product.
+func (t Target) template(product string) (file, error) {
+	text, err := fs.ReadFile(deploy.Templates, "templates/shop."+t.Kind+".tmpl")
+	return file{etc(product + "." + t.Kind + ".tmpl"),
+		strings.ReplaceAll(string(text), `product "shop"`, "product "+quote(product)), public}, err
+}
+
+// planWeb adds the steps that start the follower.
+func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
+	proxies := slices.Clone(h.Proxies)
+	if len(proxies)+len(h.Targets) == 0 {
+		proxies = []proxy.Config{{Writer: DefaultProxy}}
+	}
+	for i := range proxies {
+		proxies[i].Product, proxies[i].Zone = cmp.Or(proxies[i].Product, h.product), h.Zone
+		if err := h.checkProxy(ctx, proxies[i]); err != nil {
+			return err
+		}
+	}
+	files, err := h.planTargets(p)
+	if err != nil {
+		return err
+	}
+	store := h.followedStore(grant)
+	if store == "" {
+		p.note("The follower listens to the watchers only. To let it read the store too, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY " +
+			"to keys of \"failoverd store policy follower\".")
+	} else if isBucket(store) && h.StoreKeys != (api.StoreKeys{}) {
+		files = append(files, secret("aws", fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s", h.StoreKeys.Access,
+			h.StoreKeys.Secret)))
+	}
+	configuration := file{etc("follow.yaml"), followYAML(h.product, store, proxies, h.Targets), public}
+	changed := h.configure(p, journal.WebHost, configuration, append(files, file{etc("publish.pub"), grant.PublicKeys, public})...)
+	p.start(followUnit, changed)
+	if !changed && !configuration.current() {
+		return nil
+	}
+	for _, one := range proxies {
+		h.outcome = append(h.outcome, fmt.Sprintf("Applications reach the master of %s at %s, once it is in mode auto.", one.Product, one.Writer))
+	}
+	for _, target := range h.Targets {
+		h.outcome = append(h.outcome, fmt.Sprintf("%s names the master of %s, once it is in mode auto.", target.Path, h.product))
+	}
+	return nil
+}
+
+// checkProxy refuses a proxy that could not work.
+func (h *host) checkProxy(ctx context.Context, one proxy.Config) error {
+	switch {
+	case one.Product == "":
+		return usagef("the token is for all products: give --proxy PRODUCT=%s for each that this host needs", DefaultProxy)
+	case h.product != "" && one.Product != h.product:
+		return usagef("the token is for %s, so this host cannot follow %s: a token without --product is for all", h.product, one.Product)
+	case followUnit.property(ctx, "ActiveState") == "active": // it has the port itself
+		return nil
+	}
+	listener, err := net.Listen("tcp", one.Writer)
+	if err != nil {
+		return refusef("the proxy cannot have its port: %v", err).WithHelp("choose another one with --proxy HOST:PORT")
+	}
+	return listener.Close()
+}
+
+// planTargets adds the steps that make the targets' directories. It returns their templates, and the drop-in that opens the directories.
+func (h *host) planTargets(p *Plan) (files []file, err error) {
+	var dirs []string
+	for _, target := range h.Targets {
+		if h.product == "" {
+			return nil, usagef("--target needs a token for one product")
+		}
+		template, err := target.template(h.product)
+		if err != nil {
+			return nil, err
+		}
+		if exists(target.Path) && !exists(template.path) {
+			return nil, refusef("%s exists, and the follower would replace it", target.Path).WithHelp("move it away, or choose another path")
+		}
+		dir := filepath.Dir(target.Path)
+		if !exists(dir) && !slices.Contains(dirs, dir) {
+			p.add("create "+dir, func(context.Context) error { return mkdir(dir, 0o755) })
+		}
+		files, dirs = append(files, template), append(dirs, dir)
+	}
+	if len(dirs) > 0 {
+		files = append(files, followUnit.mayWrite(dirs...))
+	}
+	return files, nil
+}
+
+// followedStore returns the watchers' store if this host can read it. A web server never gets the watchers' keys, which may write.
+func (h *host) followedStore(grant api.Grant) string {
+	location, err := url.Parse(grant.Store)
+	switch {
+	case err != nil:
+	case isBucket(grant.Store) && (!grant.StoreHasKeys || h.StoreKeys != api.StoreKeys{}), !isBucket(grant.Store) && exists(location.Path):
+		return grant.Store
+	}
+	return ""
+}
+
+// followYAML returns the configuration of a follower. product and store may be empty.
+func followYAML(product, store string, proxies []proxy.Config, targets []Target) string {
+	var b strings.Builder
+	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+	line("%s# Edit it as you need: docs/configuration.md has all keys. Check it with: failoverd follow --noop", header)
+	if store != "" {
+		line("store: %s", quote(store))
+	}
+	if product != "" {
+		line("products: [%s]", quote(product))
+	}
+	line("endpoints: [%s]\npublicKeys: [%s]", watchersFile, etc("publish.pub"))
+	line("tls: {ca: %s, cert: %s, key: %s}", caFile, etc("follower.crt"), etc("follower.key"))
+	line("cacheDir: /var/lib/failoverd-follow")
+	if len(proxies) > 0 {
+		line("proxies:")
+	}
+	for _, one := range proxies {
+		line("  - {product: %s, writer: %s, zone: %s}", quote(one.Product), quote(one.Writer), quote(one.Zone))
+	}
+	if len(targets) > 0 {
+		line("targets:")
+	}
+	for _, target := range targets {
+		template, _ := target.template(product) // its kind was checked
+		line("  - {template: %s, path: %s, mode: 0644}", quote(template.path), quote(target.Path))
+	}
+	return b.String()
+}

@@ -1,0 +1,89 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+// installation has what this watcher hands to hosts that enroll.
+type installation struct {
+	*pki.Issuer
+	ca       []byte
+	settings api.Settings
+}
+
+// CA returns the file ca.crt.
+func (i installation) CA() []byte { return i.ca }
+
+// Settings returns all settings, with their secrets.
+func (i installation) Settings() api.Settings { return i.settings }
+
+// readInstallation reads the issuer and the secrets for hosts that enroll. It returns nil if the configuration lets none enroll.
+func (p *Service) readInstallation() (control.Installation, error) {
+	cfg := p.cfg
+	if !cfg.Enroll.Given() {
+		return nil, nil
+	}
+	issuer, err := pki.LoadIssuer(cfg.TLS.CA, cfg.Enroll.Issuer.Cert, cfg.Enroll.Issuer.Key)
+	if err != nil {
+		return nil, fmt.Errorf("enroll.issuer: %w", err)
+	}
+	var failures []error
+	text := func(content []byte, err error) string {
+		failures = append(failures, err)
+		return string(content)
+	}
+	secret := func(s config.Secret) string {
+		value, err := s.Read()
+		failures = append(failures, err)
+		return value
+	}
+	account := func(a mysql.Account) api.Account { return api.Account{User: a.User, Password: a.Password} }
+	settings := api.Settings{
+		Probe: account(p.credentials.Probe), Control: account(p.credentials.Control), Replication: account(p.credentials.Replication.Account),
+		Dump:  api.Account{User: cfg.Enroll.Dump.User, Password: secret(cfg.Enroll.Dump.Password)},
+		Store: cfg.Store, StoreHasKeys: cfg.S3.AccessKey.Given(),
+		StoreKeys: api.StoreKeys{Access: secret(cfg.S3.AccessKey), Secret: secret(cfg.S3.SecretKey)},
+		SigningKeys: api.SigningKeys{Publish: text(p.key.PEM()), IssuerCert: text(textfile.Read(cfg.Enroll.Issuer.Cert)),
+			IssuerKey: text(textfile.Read(cfg.Enroll.Issuer.Key))},
+		NotShared: notShared(cfg),
+	}
+	for _, key := range p.trust {
+		settings.PublicKeys += text(key.PEM())
+	}
+	ca := []byte(text(textfile.Read(cfg.TLS.CA)))
+	if err := errors.Join(failures...); err != nil {
+		return nil, fmt.Errorf("enroll: %w", err)
+	}
+	return installation{Issuer: issuer, ca: ca, settings: settings}, nil
+}
+
+// notShared lists the keys of the configuration that are set, and that a watcher does not get when it enrolls.
+func notShared(cfg config.Config) (keys []string) {
+	for _, key := range []struct {
+		name string
+		set  bool
+	}{
+		{"api.checks", cfg.API.Checks != ""},
+		{"mysql.ca", cfg.MySQL.CA != ""},
+		{"mysql.replicationTLS", cfg.MySQL.ReplicationTLS},
+		{"mysql.clone", cfg.MySQL.Clone != config.Clone{}},
+		{"stores", len(cfg.Stores) > 0},
+		{"signing.trust", len(cfg.Signing.Trust) > 0},
+		{"panel", cfg.Panel.OIDC.Issuer != ""},
+		{"notify", len(cfg.Notify) > 0},
+		{"hooks", len(cfg.Hooks) > 0},
+	} {
+		if key.set {
+			keys = append(keys, key.name)
+		}
+	}
+	return keys
+}

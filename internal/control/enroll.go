@@ -1,0 +1,299 @@
+package control
+
+import (
+	"context"
+	"crypto"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Installation has the keys and settings that a watcher hands to hosts that enroll.
+type Installation interface {
+	// CA returns the file ca.crt.
+	CA() []byte
+	// Sign returns a machine's certificate for a public key, as a chain in PEM.
+	Sign(public crypto.PublicKey, request pki.Request) ([]byte, error)
+	// Signed reports whether the present issuer has signed a certificate.
+	Signed(cert *x509.Certificate) bool
+	// Settings returns all settings, with their secrets.
+	Settings() api.Settings
+}
+
+var errNoIssuer = api.Errorf(api.Refused, "the leading watcher has no issuer, so no host can enroll").
+	WithHelp("\"failoverd tls issuer\" makes one, and the key \"enroll\" of watcher.yaml names it: see docs/enroll.md")
+
+const helpNewToken = "\"failoverd token create\" on a watcher makes a new one"
+
+// CA returns the CA file if it is the one that the caller's token pins.
+func (s *Service) CA(ctx context.Context, by Caller, ask api.CARequest) (api.CAReply, error) {
+	if s.installation == nil {
+		return api.CAReply{}, errNoIssuer
+	}
+	if ask.Pin != api.Pin(s.installation.CA()) {
+		return api.CAReply{}, s.refuseEnrollment(ctx, by, api.Errorf(api.Forbidden, "the token is for another installation: it pins another CA").
+			WithHelp(helpNewToken))
+	}
+	return api.CAReply{CA: string(s.installation.CA())}, nil
+}
+
+// Enroll uses a token up, and returns the certificates and settings for the host's roles. The same host gets them again.
+func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) (api.Grant, error) {
+	if s.installation == nil {
+		return api.Grant{}, errNoIssuer
+	}
+	host, keys, err := hostOf(ask)
+	if err != nil {
+		return api.Grant{}, err
+	}
+	s.enrollMu.Lock()
+	defer s.enrollMu.Unlock()
+	if err := s.watcher.Confirm(ctx); err != nil { // secrets go out only by the newest record of the token
+		return api.Grant{}, err
+	}
+	hash := api.HashSecret(ask.Secret)
+	if refusal := s.whyNotEnroll(hash, ask.Product, host); refusal != nil {
+		return api.Grant{}, s.refuseEnrollment(ctx, by, refusal)
+	}
+	if token, _ := s.watcher.State().Token(hash); token.Host == nil && !ask.DryRun {
+		by.Actor = host.Name
+		if err := s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: hash, Use: &host}}); err != nil {
+			return api.Grant{}, err
+		}
+	}
+	token, _ := s.watcher.State().Token(hash)
+	grant := grantFor(s.watcher.State(), token, host)
+	grant.Watchers, grant.Settings = s.cluster.Watchers(), settingsFor(s.installation.Settings(), host.Roles, ask.DryRun)
+	if ask.DryRun {
+		return grant, nil
+	}
+	grant.Certificates = map[string]string{}
+	for role, key := range keys {
+		request := api.CertificateFor(role, token.Product, host.Name, host.Address)
+		request.Since = token.Host.At // a revocation by name also covers what a repeated request gets
+		chain, err := s.installation.Sign(key, request)
+		if err != nil {
+			return api.Grant{}, InternalError(err)
+		}
+		grant.Certificates[role] = string(chain)
+	}
+	return grant, nil
+}
+
+// hostOf checks a request's form. It returns the host that it describes, and that host's public keys by the role of the certificate.
+func hostOf(ask api.EnrollRequest) (journal.Host, map[string]crypto.PublicKey, error) {
+	roles, err := api.ParseHostRoles(ask.Roles)
+	if err != nil {
+		return journal.Host{}, nil, api.BadRequestf("%v", err)
+	}
+	host := journal.Host{Name: ask.Name, Address: ask.Address, Zone: ask.Zone, Roles: roles, Keys: map[string]string{}}
+	if err := topology.CheckHost(host.Name, host.Address, host.Zone); err != nil {
+		return host, nil, api.BadRequestf("%s", truncate(err.Error()))
+	}
+	if ask.Product != "" && !topology.IsName(ask.Product) {
+		return host, nil, api.BadRequestf("product: this is not a name")
+	}
+	keys := map[string]crypto.PublicKey{}
+	for _, role := range api.CertificateRoles(roles) {
+		if ask.DryRun && ask.Requests[role] == nil {
+			continue
+		}
+		request, err := x509.ParseCertificateRequest(ask.Requests[role])
+		// The name ties the request to this token, so it proves that the key's owner has the token.
+		if err != nil || request.CheckSignature() != nil || request.Subject.CommonName != api.HashSecret(ask.Secret) {
+			return host, nil, api.BadRequestf("requests: the one for the role %s is missing, or is not signed for this token", role)
+		}
+		keys[role], host.Keys[role] = request.PublicKey, pki.KeyID(request.PublicKey)
+	}
+	return host, keys, nil
+}
+
+// whyNotEnroll returns why the host may not use the token with this hash for the product, or nil if it may.
+func (s *Service) whyNotEnroll(hash, product string, host journal.Host) *api.Error {
+	state, now := s.watcher.State(), s.clock.Now()
+	token, known := state.Token(hash)
+	if !known {
+		return api.Errorf(api.Forbidden, "the watchers do not know this token: it is mistyped, or expired more than a week ago").
+			WithHelp(helpNewToken)
+	}
+	refuse := func(format string, args ...any) *api.Error {
+		return api.Errorf(api.Forbidden, "token %s %s", token.ID(), fmt.Sprintf(format, args...)).WithHelp(helpNewToken)
+	}
+	foreignRole := slices.IndexFunc(host.Roles, func(role journal.HostRole) bool { return !slices.Contains(token.Roles, role) })
+	switch stands := s.tokenState(token); {
+	case token.Revoked:
+		return refuse("was revoked")
+	case stands == api.TokenRevoked:
+		return refuse("ended when the certificate of %s, who created it, was revoked", token.By)
+	case stands == api.TokenExpired:
+		return refuse("expired at %s", token.Until.Format(time.RFC3339))
+	case foreignRole >= 0:
+		return refuse("is for the role %s, not for %s", journal.JoinRoles(token.Roles, " and "), host.Roles[foreignRole])
+	case product != token.Product:
+		return refuse("is for the product %q, not for another", token.Product)
+	case token.Host != nil && (!token.Host.Same(host) || now.After(token.Until.Add(journal.TokenKept))):
+		return refuse("was used by %s (%s) at %s, and works once", token.Host.Name, token.Host.Address, token.Host.At.Format(time.RFC3339))
+	case token.Host != nil && isRevoked(state, product, *token.Host):
+		return refuse("was used by %s, whose certificate is revoked", token.Host.Name)
+	case token.Host == nil && isRevoked(state, product, journal.Host{Keys: host.Keys}):
+		return refuse("cannot give a revoked key a new certificate")
+	}
+	if taken := nameTaken(state, s.cluster.Watchers(), token.Product, host); taken != "" {
+		return api.Errorf(api.Refused, "token %s: %s", token.ID(), taken).
+			WithHelp("choose another --name or --address, or remove the old entry first; the token stays valid")
+	}
+	return nil
+}
+
+// isRevoked reports whether one of the certificates that the host has got for the product is revoked.
+func isRevoked(state *journal.State, product string, host journal.Host) bool {
+	for role, key := range host.Keys {
+		products := api.CertificateFor(role, product, host.Name, host.Address).Products
+		if state.IsRevoked(journal.Credential{Role: role, Name: host.Name, Products: products, Key: key, Since: host.At}) {
+			return true
+		}
+	}
+	return false
+}
+
+// nameTaken says which watcher or server has the host's name at another address, or its address under another name. It is empty for none.
+// A host with the same name and address replaces the earlier one.
+func nameTaken(state *journal.State, watchers []api.Watcher, product string, host journal.Host) string {
+	if slices.Contains(host.Roles, journal.WatcherHost) {
+		for _, w := range watchers {
+			if address, _, _ := net.SplitHostPort(w.Raft); (w.ID == host.Name) != (address == host.Address) {
+				return fmt.Sprintf("there is a watcher %s at %s", w.ID, address)
+			}
+		}
+	}
+	if !hasMySQL(host.Roles) {
+		return ""
+	}
+	var servers []topology.Server
+	if p := state.Products[product]; p != nil {
+		servers = p.Chain.Servers
+	} else if first, waits := state.FirstServer(product); waits {
+		servers = []topology.Server{entryOf(*first.Host)}
+	}
+	if slices.ContainsFunc(servers, isOn(host)) {
+		return ""
+	}
+	for _, s := range servers {
+		if s.Name == host.Name || s.Host == host.Address {
+			return fmt.Sprintf("%s has a server %s at %s", product, s.Name, s.Host)
+		}
+	}
+	return ""
+}
+
+// isOn returns a test for the inventory's entry of the host.
+func isOn(host journal.Host) func(topology.Server) bool {
+	return func(s topology.Server) bool { return s.Name == host.Name && s.Host == host.Address }
+}
+
+// grantFor says where the host's MySQL server stands in the token's product.
+func grantFor(state *journal.State, token journal.Token, host journal.Host) (grant api.Grant) {
+	if p := state.Products[token.Product]; p != nil {
+		return api.Grant{Master: p.Chain.Master(), Known: slices.ContainsFunc(p.Chain.Servers, isOn(host))}
+	}
+	if first, waits := state.FirstServer(token.Product); waits {
+		grant.Master = first.Host.Name
+	}
+	grant.First = token.Host == nil && state.WouldBeFirst(token.Product, host) || token.Host != nil && token.Host.First
+	return grant
+}
+
+// settingsFor removes from all settings what a host with these roles does not need. A dry run gets no secret.
+func settingsFor(all api.Settings, roles []journal.HostRole, dryRun bool) api.Settings {
+	out := api.Settings{Store: all.Store, StoreHasKeys: all.StoreHasKeys, PublicKeys: all.PublicKeys}
+	watcher := slices.Contains(roles, journal.WatcherHost)
+	if watcher {
+		out.NotShared = all.NotShared
+	}
+	if watcher || hasMySQL(roles) {
+		out.Probe, out.Control, out.Replication, out.Dump = all.Probe, all.Control, all.Replication, all.Dump
+	}
+	if dryRun {
+		out.Probe.Password, out.Control.Password, out.Replication.Password, out.Dump.Password = "", "", "", ""
+		return out
+	}
+	if watcher || slices.Contains(roles, journal.DumpHost) {
+		out.StoreKeys = all.StoreKeys
+	}
+	if watcher {
+		out.SigningKeys = all.SigningKeys
+	}
+	return out
+}
+
+// refuseEnrollment writes a refusal into the history and returns it.
+func (s *Service) refuseEnrollment(ctx context.Context, by Caller, refusal *api.Error) error {
+	if !s.refusedEnrollments.isNews(refusal.Message, s.clock.Now()) {
+		return refusal
+	}
+	by.Actor = "a host at " + by.From
+	return errors.Join(refusal, s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Refusal: refusal.Message}}))
+}
+
+// refusalLimit keeps callers without a certificate from filling the journal. The log has every refusal.
+type refusalLimit struct {
+	mu     sync.Mutex
+	recent map[string]time.Time
+}
+
+const (
+	// Each reason is recorded once in refusalWindow, and at most maxRefusals reasons.
+	refusalWindow = time.Hour
+	maxRefusals   = 20
+)
+
+// isNews reports whether a refusal with this reason is to be recorded.
+func (l *refusalLimit) isNews(reason string, now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for known, at := range l.recent {
+		if now.Sub(at) >= refusalWindow {
+			delete(l.recent, known)
+		}
+	}
+	if _, known := l.recent[reason]; known || len(l.recent) >= maxRefusals {
+		return false
+	}
+	if l.recent == nil {
+		l.recent = map[string]time.Time{}
+	}
+	l.recent[reason] = now
+	return true
+}
+
+// renewWithin is the remaining life below which a machine's certificate is renewed: half of its year.
+const renewWithin = 183 * 24 * time.Hour
+
+// Refresh returns the present watchers. It also renews shown, the caller's certificate, if an issuer signed that and half of its life
+// is over, or the issuer has been replaced since.
+func (s *Service) Refresh(by Caller, shown *x509.Certificate) (api.RefreshReply, error) {
+	reply, id := api.RefreshReply{Watchers: s.cluster.Watchers()}, by.Identity
+	fresh := id.Expires.Sub(s.clock.Now()) > renewWithin
+	switch {
+	case !id.Issued, fresh && (s.installation == nil || s.installation.Signed(shown)):
+		return reply, nil
+	case s.installation == nil:
+		return reply, errNoIssuer
+	}
+	chain, err := s.installation.Sign(shown.PublicKey,
+		pki.Request{Role: id.Role, Name: id.Name, Hosts: id.Hosts, Products: id.Products, Since: id.Since})
+	if err != nil {
+		return reply, InternalError(err)
+	}
+	reply.Certificate = string(chain)
+	return reply, nil
+}

@@ -1,0 +1,147 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/inventory"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// EnrollServer takes the next step that brings the MySQL server of an enrolled host into its product. The caller is that host's guard.
+// Name, address, zone and seat are those of its enrollment, so it can add no other server.
+func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollServerRequest) (api.Admission, error) {
+	state := s.watcher.State()
+	at := slices.IndexFunc(state.Tokens, func(t journal.Token) bool {
+		return !t.Revoked && t.Host != nil && by.Identity.Key != "" && t.Host.Keys[pki.RoleGuard] == by.Identity.Key
+	})
+	if at < 0 {
+		return api.Admission{}, api.Errorf(api.Forbidden, "no valid token has enrolled this certificate").WithHelp(helpNewToken)
+	}
+	if ask.Port < 1 || ask.Port > 65535 {
+		return api.Admission{}, api.BadRequestf("port %d is not between 1 and 65535", ask.Port)
+	}
+	token := state.Tokens[at]
+	server := entryOf(*token.Host)
+	server.Port = ask.Port
+	if token.Host.First {
+		return s.holdFirstServer(ctx, by, token, ask.Port)
+	}
+	chain, waits := chainWith(state, token.Product, server, ask.Empty)
+	if waits != "" {
+		return api.Admission{State: api.AdmissionWaiting, Text: waits}, nil
+	}
+	if p := state.Products[token.Product]; p != nil && len(chain.Servers) == len(p.Chain.Servers) {
+		return s.admitEnrolled(ctx, by, token.Product, server)
+	}
+	request := api.InventoryRequest{Inventory: inventory.Print([]topology.Chain{chain}), Was: inventoryOf(state)}
+	_, err := s.changeChains(ctx, by, []topology.Chain{chain}, request, func(findings []api.Finding) error {
+		return refuseEnrolled(findings, chain, server.Name)
+	})
+	if err == nil {
+		return api.Admission{State: api.AdmissionWaiting, Text: server.Name + " is in the inventory"}, nil
+	}
+	if err = s.staleIfPlanOpen(token.Product, err); errors.Is(err, journal.ErrStale) { // another server enrolls meanwhile
+		return api.Admission{State: api.AdmissionWaiting, Text: err.Error()}, nil
+	}
+	return api.Admission{}, err
+}
+
+// entryOf returns the inventory's entry for an enrolled host.
+func entryOf(host journal.Host) topology.Server {
+	server := topology.Server{Name: host.Name, Host: host.Address, Port: host.Port, Zone: host.Zone, Seat: topology.Slave}
+	switch {
+	case host.First:
+		server.Seat = topology.Master
+	case slices.Contains(host.Roles, journal.DumpHost):
+		server.Seat = topology.Dump
+	}
+	return server
+}
+
+// holdFirstServer notes that the first server of a new product is prepared.
+func (s *Service) holdFirstServer(ctx context.Context, by Caller, token journal.Token, port int) (api.Admission, error) {
+	done := api.Admission{State: api.Admitted,
+		Text: fmt.Sprintf("%s is the master of %s. The product appears in the status when its second server enrolls", token.Host.Name,
+			token.Product)}
+	if token.Host.Port == port {
+		return done, nil
+	}
+	return done, s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: token.Hash, Port: port}})
+}
+
+// chainWith returns the product's chain with the server in it. The second server founds the product as its candidate.
+// If the server has to wait for another one, waits says for which.
+func chainWith(state *journal.State, product string, server topology.Server, empty bool) (chain topology.Chain, waits string) {
+	if p := state.Products[product]; p != nil {
+		chain = p.Chain
+		if _, known := chain.Server(server.Name); !known {
+			chain.Servers = append(slices.Clone(chain.Servers), server)
+		}
+		return chain, ""
+	}
+	first, exists := state.FirstServer(product)
+	switch {
+	case !exists:
+		return chain, fmt.Sprintf("%s has no master yet: enroll a host with the role database", product)
+	case first.Host.Port == 0:
+		return chain, fmt.Sprintf("%s, the master of %s, has not finished its enrollment", first.Host.Name, product)
+	case server.Seat == topology.Dump:
+		return chain, fmt.Sprintf("%s has no candidate yet: enroll a second host with the role database", product)
+	}
+	server.Seat = topology.Candidate
+	if empty {
+		server.Standing = topology.Out
+	}
+	return topology.Chain{Product: product, Policy: topology.DefaultPolicy(), Servers: []topology.Server{entryOf(*first.Host), server}}, ""
+}
+
+// unusable lists the checks whose errors keep an enrolled server out of the inventory: the watchers could not work with it, or would
+// replace data of its own. With other faults it gets only the roles that it is fit for.
+var unusable = []string{"reachable", "version", "accounts", "probe-account", "control-account", "replication-account", "gtid-mode",
+	topology.ReqForeignData, topology.ReqErrant}
+
+// refuseEnrolled returns the refusal for findings that keep the named server or the chain's master from working, or nil.
+func refuseEnrolled(findings []api.Finding, chain topology.Chain, name string) error {
+	var reasons []string
+	for _, f := range findings {
+		if f.Level == api.LevelError && (f.Server == name || f.Server == chain.Master()) && slices.Contains(unusable, f.Check) {
+			reasons = append(reasons, fmt.Sprintf("%s: %s: %s", f.Server, f.Check, f.Text))
+		}
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	return &api.Error{Code: api.Refused, Message: fmt.Sprintf("%s was not added to %s", name, chain.Product), Reasons: reasons,
+		Help: "the watchers must reach both servers at their MySQL port. Repair what is listed, and give the same command again"}
+}
+
+// admitEnrolled is Admit for an enrolled server. It never replaces data of the server's own.
+func (s *Service) admitEnrolled(ctx context.Context, by Caller, product string, server topology.Server) (api.Admission, error) {
+	now, p, err := s.admission(ctx, product, server.Name, false)
+	if err != nil {
+		return api.Admission{}, err
+	}
+	status := findServerStatus(p, func(s api.Server) bool { return s.Name == server.Name })
+	if status != nil && status.Port != server.Port {
+		return api.Admission{}, api.Errorf(api.Refused, "the inventory has %s at %s, and its MySQL listens on port %d", server.Name,
+			status.Addr(), server.Port).WithHelp("correct the port with \"failoverd inventory\" and \"failoverd apply\"")
+	}
+	if status == nil || now.needsClone {
+		return s.Admit(ctx, by, product, server.Name, api.AdmitRequest{Reason: server.Name + " has enrolled"})
+	}
+	observed := p.Mode != topology.Auto && status.Standing == topology.Out && !status.Excluded && now.State == api.AdmissionBlocked
+	switch {
+	case status.Seat == topology.Master && status.Up, now.State == api.Admitted:
+		now.Admission = api.Admission{State: api.Admitted, Text: fmt.Sprintf("%s is in rotation in %s, in the seat %s", server.Name, product, status.Seat)}
+	case observed:
+		now.Admission = api.Admission{State: api.Admitted, Text: fmt.Sprintf("%s is in the inventory of %s, and comes into rotation "+
+			"with \"failoverd mode %s auto\"", server.Name, product, product)}
+	}
+	return now.Admission, nil
+}

@@ -1,0 +1,109 @@
+package control
+
+import (
+	"context"
+	"crypto/rand"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const (
+	defaultTokenLife = time.Hour
+	maxTokenLife     = 7 * 24 * time.Hour
+)
+
+// CreateToken returns a token with which one host can enroll.
+func (s *Service) CreateToken(ctx context.Context, by Caller, ask api.TokenRequest) (api.TokenInfo, error) {
+	if s.installation == nil {
+		return api.TokenInfo{}, errNoIssuer
+	}
+	if s.members != nil && len(s.members.Outdated()) > 0 {
+		return api.TokenInfo{}, api.Errorf(api.Refused, "a watcher before 0.3.0 knows no tokens").
+			WithHelp("upgrade %s first", strings.Join(s.members.Outdated(), " and "))
+	}
+	roles, err := api.ParseHostRoles(ask.Roles)
+	if err != nil {
+		return api.TokenInfo{}, api.BadRequestf("%v", err)
+	}
+	switch {
+	case ask.Product != "" && !topology.IsName(ask.Product):
+		return api.TokenInfo{}, api.BadRequestf("product %q: a name has only letters, digits, dots, dashes and underscores", ask.Product)
+	case ask.Product == "" && hasMySQL(roles):
+		return api.TokenInfo{}, api.Errorf(api.BadRequest, "a token for a MySQL server needs a product").WithHelp("give --product NAME")
+	}
+	life := defaultTokenLife
+	if ask.For != "" {
+		if life, err = time.ParseDuration(ask.For); err != nil || life <= 0 || life > maxTokenLife {
+			return api.TokenInfo{}, api.BadRequestf("for: %q is not a duration such as 30m, of at most 7 days", ask.For)
+		}
+	}
+	text := api.Token{Roles: roles, Product: ask.Product, Pin: api.Pin(s.installation.CA()), Secret: rand.Text()}
+	for _, w := range s.cluster.Watchers() {
+		if address, err := url.Parse(w.API); err == nil && address.Host != "" {
+			text.Endpoints = append(text.Endpoints, address.Host)
+		}
+	}
+	token := journal.Token{Hash: api.HashSecret(text.Secret), Roles: roles, Product: ask.Product, By: by.Actor, Creator: by.Credential(),
+		Until: s.clock.Now().Add(life).UTC()}
+	if err := s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Create: &token}}); err != nil {
+		return api.TokenInfo{}, err
+	}
+	info := s.tokenInfo(token)
+	info.Token = text.Text()
+	return info, nil
+}
+
+// Tokens lists the tokens without their secrets.
+func (s *Service) Tokens() []api.TokenInfo {
+	out := []api.TokenInfo{}
+	for _, token := range s.watcher.State().Tokens {
+		out = append(out, s.tokenInfo(token))
+	}
+	return out
+}
+
+// RevokeToken takes a token back. A host that has used it keeps its certificates, but can no longer repeat its enrollment.
+func (s *Service) RevokeToken(ctx context.Context, by Caller, id string) error {
+	tokens := s.watcher.State().Tokens
+	at := slices.IndexFunc(tokens, func(t journal.Token) bool { return t.ID() == id })
+	switch {
+	case at < 0:
+		return api.Errorf(api.NotFound, "there is no token with this ID").WithHelp("\"failoverd token ls\" lists them")
+	case tokens[at].Revoked:
+		return nil
+	}
+	return s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: tokens[at].Hash, Revoke: true}})
+}
+
+func (s *Service) tokenInfo(t journal.Token) api.TokenInfo {
+	info := api.TokenInfo{ID: t.ID(), Roles: t.Roles, Product: t.Product, By: t.By, Until: t.Until, State: s.tokenState(t)}
+	if t.Host != nil {
+		info.Host = t.Host.Name
+	}
+	return info
+}
+
+func (s *Service) tokenState(t journal.Token) api.TokenState {
+	switch {
+	case t.Revoked, t.Host == nil && !s.isValid(t.Creator):
+		return api.TokenRevoked
+	case t.Host != nil && t.Host.First:
+		return api.TokenWaiting
+	case t.Host != nil:
+		return api.TokenUsed
+	case !s.clock.Now().Before(t.Until):
+		return api.TokenExpired
+	}
+	return api.TokenUnused
+}
+
+// hasMySQL reports whether a host with these roles has a MySQL server.
+func hasMySQL(roles []journal.HostRole) bool {
+	return slices.Contains(roles, journal.DatabaseHost) || slices.Contains(roles, journal.DumpHost)
+}

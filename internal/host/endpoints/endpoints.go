@@ -1,0 +1,39 @@
+// Package endpoints reads lists of watchers' addresses. An entry that is an absolute path names a file with one address a line.
+// Enrolled hosts use such a file, so that a change of the watchers needs no change of each service's configuration.
+package endpoints
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/host/textfile"
+)
+
+// IsFile reports whether an entry names a file.
+func IsFile(entry string) bool { return filepath.IsAbs(entry) }
+
+// Expand replaces each file among the entries by its addresses. It skips empty lines, and lines that begin with #.
+func Expand(entries []string) ([]string, error) {
+	var all []string
+	for _, entry := range entries {
+		if !IsFile(entry) {
+			all = append(all, entry)
+			continue
+		}
+		text, err := textfile.Read(entry)
+		if err != nil {
+			return nil, fmt.Errorf("the file with the watchers' addresses: %w", err)
+		}
+		before := len(all)
+		for line := range strings.Lines(string(text)) {
+			if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+				all = append(all, line)
+			}
+		}
+		if len(all) == before {
+			return nil, fmt.Errorf("%s has no watcher's address: write one https://host:port on each line", entry)
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,204 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// HostRole is something that "failoverd enroll" makes of a host.
+type HostRole string
+
+// The roles of a host.
+const (
+	WatcherHost  HostRole = "watcher"
+	DatabaseHost HostRole = "database"
+	DumpHost     HostRole = "dump" // a dump slave with its dump service
+	WebHost      HostRole = "web"
+)
+
+// HostRoles lists every role of a host, in the order in which a host takes them.
+var HostRoles = []HostRole{WatcherHost, DatabaseHost, DumpHost, WebHost}
+
+// JoinRoles writes roles as one text.
+func JoinRoles(roles []HostRole, separator string) string {
+	names := make([]string, len(roles))
+	for i, role := range roles {
+		names[i] = string(role)
+	}
+	return strings.Join(names, separator)
+}
+
+// Token lets one host enroll. The host has a secret, and the journal the hash of it.
+type Token struct {
+	Hash    string     `json:"hash"`
+	Roles   []HostRole `json:"roles"`
+	Product string     `json:"product,omitempty"`
+	// By names who created the token, and Creator is that person's certificate. An unused token ends when that is revoked.
+	By      string      `json:"by"`
+	Creator *Credential `json:"creator,omitempty"`
+	Until   time.Time   `json:"until"`
+	// Revoked says that a person took the token back.
+	Revoked bool `json:"revoked,omitempty"`
+	// Host is the host that used the token, nil before.
+	Host *Host `json:"host,omitempty"`
+}
+
+// ID names the token without its secret.
+func (t Token) ID() string { return t.Hash[:min(12, len(t.Hash))] }
+
+// Host is a machine that has used a token.
+type Host struct {
+	Name    string     `json:"name"`
+	Address string     `json:"address"`
+	Zone    string     `json:"zone,omitempty"`
+	Roles   []HostRole `json:"roles"`
+	// Keys has the ID of its key for each role of a certificate. Only the owner of these keys may repeat the enrollment.
+	Keys map[string]string `json:"keys"`
+	At   time.Time         `json:"at,omitzero"`
+	// First says that its MySQL server is the first of a new product. A product needs two servers, so the first one waits here.
+	// Port is that server's port once it is prepared, and 0 before.
+	First bool `json:"first,omitempty"`
+	Port  int  `json:"port,omitempty"`
+}
+
+// Same reports whether both describe one enrollment: the same name, address and keys.
+func (h Host) Same(other Host) bool {
+	return h.Name == other.Name && h.Address == other.Address && maps.Equal(h.Keys, other.Keys)
+}
+
+// TokenChange changes the tokens. Exactly one of Create, Use, Port, Revoke and Refusal is set.
+type TokenChange struct {
+	Create *Token `json:"create,omitempty"`
+	// Hash is the token that the other changes are about.
+	Hash string `json:"hash,omitempty"`
+	Use  *Host  `json:"use,omitempty"`
+	// Port says that the first server of a new product is prepared.
+	Port   int  `json:"port,omitempty"`
+	Revoke bool `json:"revoke,omitempty"`
+	// Refusal is why an enrollment was refused. It changes only the history.
+	Refusal string `json:"refusal,omitempty"`
+}
+
+const (
+	// TokenKept is how long a token is remembered after it has expired. A host that used it can repeat its enrollment for so long.
+	TokenKept = 7 * 24 * time.Hour
+	// maxTokens bounds the tokens, for the whole state is one Raft snapshot.
+	maxTokens = 10_000
+)
+
+// Token returns the token with this hash.
+func (s *State) Token(hash string) (Token, bool) {
+	at := slices.IndexFunc(s.Tokens, func(t Token) bool { return t.Hash == hash })
+	if at < 0 {
+		return Token{}, false
+	}
+	return s.Tokens[at], true
+}
+
+// FirstServer returns the token of the server that waits to become the master of a product that does not exist yet.
+func (s *State) FirstServer(product string) (Token, bool) {
+	at := slices.IndexFunc(s.Tokens, func(t Token) bool { return t.Product == product && t.waits() })
+	if at < 0 {
+		return Token{}, false
+	}
+	return s.Tokens[at], true
+}
+
+// waits reports whether the token's host is a first server that waits for a second one.
+func (t Token) waits() bool { return t.Host != nil && t.Host.First && !t.Revoked }
+
+// tokens applies a TokenChange.
+func (s *State) tokens(index uint64, c Command) error {
+	change := c.TokenChange
+	entry := Entry{ID: index, At: c.At, Actor: c.Actor, Via: c.Via}
+	if change.Refusal != "" {
+		entry.What, entry.Why = "enrollment refused", change.Refusal
+		s.recordBounded(entry)
+		return nil
+	}
+	if change.Create != nil {
+		return s.createToken(entry, *change.Create)
+	}
+	token, known := s.Token(change.Hash)
+	if !known {
+		return fmt.Errorf("there is no such token: %w", ErrStale)
+	}
+	switch {
+	case change.Revoke:
+		token.Revoked = true
+		entry.What, entry.Why = "token revoked", "token "+token.ID()
+	case token.Revoked:
+		return fmt.Errorf("token %s was revoked: %w", token.ID(), ErrStale)
+	case change.Use != nil && token.Host != nil:
+		return fmt.Errorf("token %s was used by %s: %w", token.ID(), token.Host.Name, ErrStale)
+	case change.Use != nil:
+		host := *change.Use
+		host.At, host.First = c.At, s.takeFirstPlace(token.Product, host)
+		token.Host = &host
+		entry.What = "enrolled " + host.Name
+		entry.Why = fmt.Sprintf("%s as %s, with token %s of %s", host.Address, JoinRoles(host.Roles, " and "), token.ID(), token.By)
+	case change.Port != 0 && token.waits():
+		host := *token.Host
+		host.Port = change.Port
+		token.Host = &host
+	default:
+		return fmt.Errorf("token %s has no server that waits for a second one: %w", token.ID(), ErrStale)
+	}
+	s.replaceToken(token)
+	if entry.What != "" {
+		entry.Product = token.Product
+		s.record(entry)
+	}
+	return nil
+}
+
+func (s *State) createToken(entry Entry, token Token) error {
+	kept := slices.DeleteFunc(slices.Clone(s.Tokens), func(t Token) bool { return !t.waits() && entry.At.After(t.Until.Add(TokenKept)) })
+	if len(kept) >= maxTokens {
+		return errors.New("there are too many tokens: they are forgotten a week after they expire")
+	}
+	s.Tokens = append(kept, token)
+	entry.What, entry.Product, entry.Until = "token created", token.Product, token.Until
+	entry.Why = fmt.Sprintf("token %s for a host as %s", token.ID(), JoinRoles(token.Roles, " and "))
+	s.recordBounded(entry)
+	return nil
+}
+
+// WouldBeFirst reports whether the host's MySQL server would be the first of a new product.
+// A host that enrolls again under its name and address keeps that place.
+func (s *State) WouldBeFirst(product string, host Host) bool {
+	if s.Products[product] != nil || !slices.Contains(host.Roles, DatabaseHost) {
+		return false
+	}
+	first, taken := s.FirstServer(product)
+	return !taken || first.Host.Name == host.Name && first.Host.Address == host.Address
+}
+
+// takeFirstPlace is WouldBeFirst. If so, it takes the place from the host's earlier token.
+func (s *State) takeFirstPlace(product string, host Host) bool {
+	first := s.WouldBeFirst(product, host)
+	if first {
+		s.endWait(product)
+	}
+	return first
+}
+
+// endWait forgets that a server waits to become the master of the product.
+func (s *State) endWait(product string) {
+	if token, waits := s.FirstServer(product); waits {
+		host := *token.Host
+		host.First, host.Port = false, 0
+		token.Host = &host
+		s.replaceToken(token)
+	}
+}
+
+// replaceToken puts the token in the place of the one with its hash. Readers of the state keep their own slice.
+func (s *State) replaceToken(token Token) {
+	s.Tokens = slices.Clone(s.Tokens)
+	s.Tokens[slices.IndexFunc(s.Tokens, func(t Token) bool { return t.Hash == token.Hash })] = token
+}

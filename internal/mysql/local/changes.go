@@ -1,0 +1,172 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+)
+
+// Apply makes the changes that need no restart. Clients go on working. Nothing of it is in the binary log.
+func (s Server) Apply(ctx context.Context, f Facts, c Changes) error {
+	var statements, install []string
+	for _, name := range c.Persisted {
+		statements = append(statements, "RESET PERSIST IF EXISTS "+name)
+	}
+	for _, setting := range c.Online {
+		value := setting.Value
+		if _, err := strconv.ParseUint(value, 10, 64); err != nil {
+			value = sqltext.String(value)
+		}
+		statements = append(statements, fmt.Sprintf("SET GLOBAL %s = %s", setting.variable(), value))
+	}
+	for _, plugin := range c.Plugins {
+		name, library, _ := strings.Cut(plugin, "=")
+		// The option file loads it from the next start on. With its row too, each start would log an error.
+		install = append(install, fmt.Sprintf("INSTALL PLUGIN %s SONAME %s", name, sqltext.String(library)),
+			"DELETE FROM mysql.plugin WHERE name = "+sqltext.String(name))
+	}
+	if err := s.exec(ctx, append(statements, "DO 0")...); err != nil || len(install) == 0 {
+		return err
+	}
+	return s.unlogged(ctx, f, install)
+}
+
+// unlogged runs statements outside the binary log, also at a read-only server. Clients cannot write meanwhile either.
+func (s Server) unlogged(ctx context.Context, f Facts, statements []string, secrets ...string) error {
+	statements = slices.Concat([]string{"SET SESSION sql_log_bin = OFF"}, statements)
+	if f.Variables["super_read_only"] != "ON" {
+		_, err := s.run(ctx, statements, secrets...)
+		return err
+	}
+	const closeAgain = "SET GLOBAL super_read_only = ON"
+	_, err := s.run(ctx, slices.Concat([]string{"SET GLOBAL super_read_only = OFF"}, statements, []string{closeAgain}), secrets...)
+	if err != nil {
+		err = errors.Join(err, s.exec(context.WithoutCancel(ctx), closeAgain))
+	}
+	return err
+}
+
+// StartReadOnly makes sure that the server starts read-only and acknowledges nothing, whatever is set while it runs.
+func (s Server) StartReadOnly(ctx context.Context) error {
+	f, err := s.Facts(ctx)
+	if err != nil {
+		return err
+	}
+	statements := []string{"RESET PERSIST IF EXISTS read_only", "SET PERSIST_ONLY super_read_only = ON"}
+	for _, name := range []string{"rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled"} {
+		if _, exists := f.Variables[name]; exists {
+			statements = append(statements, "SET PERSIST_ONLY "+name+" = OFF")
+		}
+	}
+	return s.exec(ctx, statements...)
+}
+
+// gtidModes are the values of gtid_mode in the order in which a running server must pass them.
+var gtidModes = []string{"OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON"}
+
+// HasGTIDs reports whether gtid_mode is ON.
+func (f Facts) HasGTIDs() bool { return f.Variables["gtid_mode"] == "ON" }
+
+// EnableGTIDs switches GTIDs on at a server without source and replicas, while its clients go on writing. It continues from any mode.
+// waits is called while transactions without a GTID have to end.
+func (s Server) EnableGTIDs(ctx context.Context, f Facts, waits func(string)) error {
+	statements := []string{"RESET PERSIST IF EXISTS gtid_mode", "RESET PERSIST IF EXISTS enforce_gtid_consistency",
+		"SET GLOBAL enforce_gtid_consistency = ON"}
+	for _, mode := range gtidModes[min(slices.Index(gtidModes, f.Variables["gtid_mode"])+1, 3):3] {
+		statements = append(statements, "SET GLOBAL gtid_mode = "+mode)
+	}
+	if err := s.exec(ctx, statements...); err != nil {
+		return err
+	}
+	for giveUp := time.Now().Add(timeout); ; {
+		rows, err := s.run(ctx, []string{"SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'"})
+		switch {
+		case err != nil:
+			return err
+		case len(rows) == 0 || rows[0][len(rows[0])-1] == "0":
+			return s.exec(ctx, "SET GLOBAL gtid_mode = ON", "FLUSH LOCAL BINARY LOGS") // replicas then read only files with GTIDs
+		case time.Now().After(giveUp):
+			return errors.New("transactions that began without a GTID have not ended for a minute: SHOW PROCESSLIST names them")
+		}
+		waits("MySQL waits for transactions that began without a GTID")
+		if !retry.Sleep(ctx, 200*time.Millisecond) {
+			return ctx.Err()
+		}
+	}
+}
+
+// MarkOrigin declares one transaction as purged, which stands for all data from before the binary log. A server without it cannot
+// replicate from this one, so nobody can become a replica by the log alone and silently lack the older rows.
+func (s Server) MarkOrigin(ctx context.Context, f Facts) error {
+	const tail = "-0000-0000-0000-000000000000:1"
+	uuid, _, _ := strings.Cut(f.Variables["server_uuid"], "-")
+	return s.exec(ctx, "SET GLOBAL gtid_purged = "+sqltext.String("+"+uuid+tail))
+}
+
+// HasOrigin reports whether a replica already needs more than the server's binary log.
+func (f Facts) HasOrigin() bool { return f.Variables["gtid_purged"] != "" }
+
+// grants returns the statements that create failoverd's accounts with their passwords, followed by more.
+func grants(f Facts, accounts conn.Accounts, more []string) []string {
+	statements := conn.Grants(accounts)
+	if !f.atLeast(8, 2, 0) {
+		statements = append(statements, conn.GrantsBefore82(accounts)...)
+	}
+	return append(statements, more...)
+}
+
+// CreateAccounts creates the accounts at a master, from which they replicate. more are further statements, with the given secrets in them.
+// An account that exists keeps its password.
+func (s Server) CreateAccounts(ctx context.Context, f Facts, accounts conn.Accounts, more []string, secrets ...string) error {
+	_, err := s.run(ctx, grants(f, accounts, more), append(passwords(accounts), secrets...)...)
+	return err
+}
+
+func passwords(a conn.Accounts) []string {
+	return []string{a.Probe.Password, a.Control.Password, a.Replication.Password}
+}
+
+// ReadyForClone makes an empty server read-only, gives it the accounts, and removes the transactions that its installation wrote.
+// It refuses a server that is not empty. users are all of failoverd's accounts.
+func (s Server) ReadyForClone(ctx context.Context, accounts conn.Accounts, users []string) error {
+	before, err := s.Facts(ctx)
+	if err != nil {
+		return err
+	}
+	if err := before.checkEmpty(users); err != nil {
+		return err
+	}
+	if err := s.exec(ctx, "SET GLOBAL super_read_only = ON"); err != nil {
+		return err
+	}
+	f, err := s.Facts(ctx) // nobody can write now
+	if err != nil {
+		return err
+	}
+	if err := f.checkEmpty(users); err != nil {
+		return err
+	}
+	statements := []string{"RESET MASTER"}
+	if f.atLeast(8, 2, 0) {
+		statements = []string{"RESET BINARY LOGS AND GTIDS"}
+	}
+	for _, account := range []conn.Account{accounts.Probe, accounts.Control, accounts.Replication} {
+		statements = append(statements, "DROP USER IF EXISTS "+conn.Grantee(account)) // it may have another installation's password
+	}
+	return s.unlogged(ctx, f, append(statements, grants(f, accounts, nil)...), passwords(accounts)...)
+}
+
+func (f Facts) checkEmpty(users []string) error {
+	if contents := f.Contents(users); contents != "" || f.InChain() {
+		return fmt.Errorf("the server is no longer empty, and is left as it is: it has %s", strings.TrimSpace(contents+" "+f.Source))
+	}
+	return nil
+}

@@ -1,0 +1,115 @@
+package local
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Facts are what the server says about itself.
+type Facts struct {
+	// Variables has the global variables by name, and Persisted lists those of mysqld-auto.cnf.
+	Variables map[string]string
+	Persisted []string
+	// Plugins lists the active plugins.
+	Plugins []string
+	// Databases and Accounts leave out those that MySQL and its package bring. An account is user@host.
+	Databases, Accounts []string
+	// NotInnoDB lists up to ten tables that CLONE would leave empty.
+	NotInnoDB []string
+	// Source is the host:port that it replicates from, empty for none. HasReplicas says that a replica is connected.
+	Source      string
+	HasReplicas bool
+}
+
+const systemSchemas = "('mysql', 'sys', 'information_schema', 'performance_schema')"
+
+// factsSQL has a query for each kind of fact. The first column names the kind.
+var factsSQL = []string{
+	"SELECT 'variable', VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.global_variables",
+	"SELECT 'persisted', VARIABLE_NAME FROM performance_schema.persisted_variables",
+	"SELECT 'plugin', PLUGIN_NAME FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'",
+	"SELECT 'database', SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN " + systemSchemas,
+	"SELECT 'account', CONCAT(User, '@', Host) FROM mysql.user WHERE NOT (Host = 'localhost' AND " +
+		"User IN ('root', 'debian-sys-maint', 'mysql.sys', 'mysql.session', 'mysql.infoschema'))",
+	"SELECT 'engine', CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE TABLE_TYPE = 'BASE TABLE' " +
+		"AND ENGINE <> 'InnoDB' AND TABLE_SCHEMA NOT IN " + systemSchemas + " LIMIT 10",
+	"SELECT 'source', CONCAT(Host, ':', Port) FROM mysql.slave_master_info WHERE Host <> '' ORDER BY Channel_name LIMIT 1",
+	"SELECT 'replica', ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' LIMIT 1",
+}
+
+// Facts reads the server's facts.
+func (s Server) Facts(ctx context.Context) (Facts, error) {
+	rows, err := s.run(ctx, factsSQL)
+	if err != nil {
+		return Facts{}, err
+	}
+	f := Facts{Variables: map[string]string{}}
+	lists := map[string]*[]string{"persisted": &f.Persisted, "plugin": &f.Plugins, "database": &f.Databases, "account": &f.Accounts,
+		"engine": &f.NotInnoDB}
+	for _, row := range rows {
+		switch list := lists[row[0]]; {
+		case row[0] == "variable" && len(row) == 3:
+			f.Variables[row[1]] = row[2]
+		case len(row) != 2:
+			return Facts{}, fmt.Errorf("mysql prints %q, which is no result: remove the options for its output from ~root/.my.cnf", row[0])
+		case list != nil:
+			*list = append(*list, row[1])
+		case row[0] == "source":
+			f.Source = row[1]
+		case row[0] == "replica":
+			f.HasReplicas = true
+		}
+	}
+	return f, nil
+}
+
+// Port returns the TCP port of the server.
+func (f Facts) Port() int {
+	port, _ := strconv.Atoi(f.Variables["port"])
+	return port
+}
+
+// Writable reports whether clients can write.
+func (f Facts) Writable() bool { return f.Variables["read_only"] == "OFF" }
+
+// InChain reports whether the server has a source or a replica.
+func (f Facts) InChain() bool { return f.Source != "" || f.HasReplicas }
+
+// HasAccount reports whether the user may log in from every host, as failoverd's accounts do.
+func (f Facts) HasAccount(user string) bool { return slices.Contains(f.Accounts, user+"@%") }
+
+// Contents describes what a clone would overwrite: databases, and accounts other than the given users. It is empty for a new server.
+func (f Facts) Contents(users []string) string {
+	accounts := slices.DeleteFunc(slices.Clone(f.Accounts), func(account string) bool {
+		user, everywhere := strings.CutSuffix(account, "@%")
+		return everywhere && slices.Contains(users, user)
+	})
+	var parts []string
+	for _, part := range []struct {
+		kind  string
+		names []string
+	}{{"databases", f.Databases}, {"accounts", accounts}} {
+		if len(part.names) > 0 {
+			parts = append(parts, fmt.Sprintf("%s (%s)", part.kind, strings.Join(part.names[:min(len(part.names), 5)], ", ")))
+		}
+	}
+	return strings.Join(parts, " and ")
+}
+
+// atLeast reports whether the server's version is this one or a later one.
+func (f Facts) atLeast(major, minor, patch int) bool {
+	have := make([]int, 3)
+	_, _ = fmt.Sscanf(f.Variables["version"], "%d.%d.%d", &have[0], &have[1], &have[2]) // what cannot be read is old
+	return slices.Compare(have, []int{major, minor, patch}) >= 0
+}
+
+// Unsupported says why failoverd cannot work with this version of the server. It is empty if it can.
+func (f Facts) Unsupported() string {
+	if version := f.Variables["version"]; !f.atLeast(8, 0, 26) || strings.Contains(version, "MariaDB") {
+		return "this server runs " + version + ", and failoverd needs MySQL 8.0.26 or later"
+	}
+	return ""
+}

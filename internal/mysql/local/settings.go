@@ -1,0 +1,185 @@
+package local
+
+import (
+	"fmt"
+	"hash/crc32"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Setting is one line of an option file.
+type Setting struct{ Name, Value string }
+
+// variable returns the name of the setting's system variable.
+func (s Setting) variable() string { return strings.TrimPrefix(s.Name, "loose_") }
+
+// Settings are the options of a server, in the order of their file.
+type Settings []Setting
+
+// ParseSettings reads an option file with lines of the form "name = value", up to its second group.
+func ParseSettings(text string) (settings Settings) {
+	for line := range strings.Lines(text) {
+		if strings.HasPrefix(line, "[") && len(settings) > 0 {
+			break
+		}
+		if name, value, is := strings.Cut(line, " = "); is && !strings.HasPrefix(line, "#") {
+			settings = append(settings, Setting{name, strings.TrimSpace(value)})
+		}
+	}
+	return settings
+}
+
+// For adapts the recommended settings to one server, which the others reach at address.
+// A server that is in use keeps what cannot change without harm: its server_id, its addresses, the names of its logs, and logins by
+// host name.
+func (all Settings) For(f Facts, address string, inUse bool) (out Settings) {
+	oldNames := slices.Contains(f.Plugins, "rpl_semi_sync_master") || slices.Contains(f.Plugins, "rpl_semi_sync_slave")
+	for _, s := range all {
+		now := f.Variables[s.variable()]
+		switch {
+		case s.Name == "server_id" && f.InChain():
+			s.Value = now
+		case s.Name == "server_id":
+			s.Value = strconv.FormatUint(uint64(max(2, crc32.ChecksumIEEE([]byte(f.Variables["server_uuid"]))>>1)), 10) // logs print it signed
+		case s.Name == "bind_address" && !onlyLoopback(now):
+			s.Value = now
+		case s.Name == "report_host":
+			s.Value = address
+		case s.Name == "log_bin" && now == "ON":
+			s.Value = f.logName("log_bin_basename")
+		case s.Name == "relay_log" && inUse:
+			s.Value = f.logName("relay_log_basename")
+		case s.Name == "skip_name_resolve" && now == "OFF" && slices.ContainsFunc(f.Accounts, byHostName):
+			s.Value = now
+		case s.Name == "replica_parallel_workers" && number(now) > number(s.Value):
+			s.Value = now
+		case oldNames && strings.Contains(s.Name+s.Value, "rpl_semi_sync"):
+			s = Setting{oldPluginNames.Replace(s.Name), oldPluginNames.Replace(s.Value)}
+		}
+		out = append(out, s)
+	}
+	return append(out, Setting{"skip_networking", "OFF"})
+}
+
+// oldPluginNames renames the semi-sync options for a server with the plugins of before 8.0.26. Both kinds cannot be loaded together.
+var oldPluginNames = strings.NewReplacer("source", "master", "replica", "slave")
+
+// logName returns the value that keeps a log where it is.
+func (f Facts) logName(basename string) string {
+	path := f.Variables[basename]
+	if filepath.Dir(path) == filepath.Clean(f.Variables["datadir"]) {
+		return filepath.Base(path)
+	}
+	return path
+}
+
+// byHostName reports whether an account can log in only if the server resolves names.
+func byHostName(account string) bool {
+	host := account[strings.LastIndex(account, "@")+1:]
+	return host != "localhost" && !strings.Contains(host, ":") && strings.Trim(host, "0123456789./%_") != ""
+}
+
+func number(text string) int {
+	n, _ := strconv.Atoi(text)
+	return n
+}
+
+// onlyLoopback reports whether no other machine can reach a server with this bind_address.
+func onlyLoopback(bind string) bool {
+	return !slices.ContainsFunc(strings.Split(bind, ","), func(host string) bool {
+		ip, err := netip.ParseAddr(host)
+		return host != "localhost" && (err != nil || !ip.IsLoopback())
+	})
+}
+
+// closing lists the settings that make a server start read-only.
+var closing = []string{"read_only", "super_read_only"}
+
+// Writable returns the settings without those that make the server start read-only.
+func (all Settings) Writable() Settings {
+	return slices.DeleteFunc(slices.Clone(all), func(s Setting) bool { return slices.Contains(closing, s.Name) })
+}
+
+// Group returns the settings as the group [mysqld] of an option file.
+func (all Settings) Group() string {
+	text := "[mysqld]\n"
+	for _, s := range all {
+		if strings.ContainsAny(s.Value, " #'\"") {
+			s.Value = strconv.Quote(s.Value)
+		}
+		text += fmt.Sprintf("%s = %s\n", s.Name, s.Value)
+	}
+	return text
+}
+
+// when says how a setting gets into a running server.
+type when int
+
+const (
+	online         when = iota
+	onlineAtSource      // a replica's applier or link would have to stop: "failoverd doctor --fix" does that
+	byRestart           // the server cannot take part without it
+	atNextStart         // it can wait
+	elsewhere           // failoverd switches it, or a step of its own does
+)
+
+var timing = map[string]when{
+	"log_bin": byRestart, "log_replica_updates": byRestart, "performance_schema": byRestart, "relay_log_recovery": byRestart,
+	"bind_address": byRestart, "skip_networking": byRestart,
+	"relay_log": atNextStart, "report_host": atNextStart, "skip_name_resolve": atNextStart,
+	"binlog_format": onlineAtSource, "replica_preserve_commit_order": onlineAtSource, "replica_net_timeout": onlineAtSource,
+	"gtid_mode": elsewhere, "enforce_gtid_consistency": elsewhere, "read_only": elsewhere, "super_read_only": elsewhere,
+	"plugin_load_add": elsewhere,
+}
+
+// Changes are the differences between a running server and its settings.
+type Changes struct {
+	// Online can be set now. Restart are needed and take a restart. Later take effect at the next start.
+	Online, Restart, Later Settings
+	// Plugins are the values of plugin_load_add that are not loaded.
+	Plugins []string
+	// Persisted lists the variables of mysqld-auto.cnf that would win over the option file.
+	Persisted []string
+}
+
+// Changes compares the settings with a running server.
+func (all Settings) Changes(f Facts) (c Changes) {
+	for _, s := range all {
+		name := s.variable()
+		now, exists := f.Variables[name]
+		if plugin, _, _ := strings.Cut(s.Value, "="); name == "plugin_load_add" && !slices.Contains(f.Plugins, plugin) {
+			c.Plugins = append(c.Plugins, s.Value)
+		}
+		if !exists || timing[name] == elsewhere || strings.HasPrefix(name, "rpl_semi_sync") {
+			continue
+		}
+		if strings.EqualFold(now, s.Value) || name == "log_bin" && now == "ON" || name == "relay_log" &&
+			f.logName("relay_log_basename") == s.Value {
+			continue
+		}
+		if slices.Contains(f.Persisted, name) {
+			c.Persisted = append(c.Persisted, name)
+		}
+		switch how := timing[name]; {
+		case how == byRestart:
+			c.Restart = append(c.Restart, s)
+		case how == atNextStart, how == onlineAtSource && f.Source != "":
+			c.Later = append(c.Later, s)
+		default:
+			c.Online = append(c.Online, s)
+		}
+	}
+	return c
+}
+
+// String lists the settings for a person.
+func (all Settings) String() string {
+	var each []string
+	for _, s := range all {
+		each = append(each, s.variable()+" = "+s.Value)
+	}
+	return strings.Join(each, ", ")
+}

@@ -1,0 +1,59 @@
+package local
+
+import (
+	"maps"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/deploy"
+)
+
+// stock returns the facts of Debian's server after its installation, with some variables changed.
+func stock(changed map[string]string) Facts {
+	f := Facts{Variables: map[string]string{"version": "8.4.2", "server_uuid": "5c1a2b3d-0000-11ef-0000-000000000001", "server_id": "1",
+		"datadir": "/var/lib/mysql/", "log_bin": "ON", "log_bin_basename": "/var/lib/mysql/binlog", "relay_log": "db1-relay-bin",
+		"relay_log_basename": "/var/lib/mysql/db1-relay-bin", "bind_address": "127.0.0.1", "report_host": "", "skip_name_resolve": "OFF",
+		"replica_parallel_workers": "4", "replica_net_timeout": "60", "sync_binlog": "1", "gtid_mode": "OFF", "read_only": "OFF",
+		"super_read_only": "OFF", "skip_networking": "OFF"}}
+	maps.Copy(f.Variables, changed)
+	return f
+}
+
+func TestAServerInUseKeepsWhatCannotChangeWithoutHarm(t *testing.T) {
+	f := stock(map[string]string{"server_id": "7", "bind_address": "10.0.0.5,127.0.0.1", "log_bin_basename": "/srv/my logs/mysql-bin",
+		"replica_parallel_workers": "64"})
+	f.Source, f.Accounts = "10.0.0.4:3306", []string{"app@web%.example.net"}
+	f.Plugins = []string{"rpl_semi_sync_master", "rpl_semi_sync_slave"}
+	settings := ParseSettings(deploy.MyCnf).For(f, "10.0.0.5", true)
+	for _, line := range []string{"server_id = 7", "report_host = 10.0.0.5", "bind_address = 10.0.0.5,127.0.0.1",
+		`log_bin = "/srv/my logs/mysql-bin"`, "relay_log = db1-relay-bin", "skip_name_resolve = OFF", "replica_parallel_workers = 64",
+		"plugin_load_add = rpl_semi_sync_slave=semisync_slave.so", "loose_rpl_semi_sync_master_wait_for_slave_count = 1",
+		"loose_rpl_semi_sync_master_wait_no_slave = ON", "super_read_only = ON"} {
+		assert.Contains(t, settings.Group(), "\n"+line+"\n")
+	}
+	assert.Equal(t, Changes{Later: Settings{{"report_host", "10.0.0.5"}, {"replica_net_timeout", "4"}},
+		Plugins: []string{"clone=mysql_clone.so"}},
+		settings.Changes(f), "nothing of it takes a restart, or disturbs the link")
+}
+
+func TestAStockServerGetsAnIDOfItsOwnAndListensToTheNetwork(t *testing.T) {
+	f := stock(map[string]string{"sync_binlog": "0"})
+	f.Persisted, f.Accounts = []string{"sync_binlog", "max_connections"}, []string{"app@10.0.%", "app@localhost", "app@fd00::1"}
+	settings := ParseSettings(deploy.MyCnf).For(f, "10.0.0.5", false)
+	changes := settings.Changes(f)
+	assert.Equal(t, "bind_address = *", changes.Restart.String())
+	assert.Equal(t, "report_host = 10.0.0.5, relay_log = relay, skip_name_resolve = ON", changes.Later.String())
+	assert.Regexp(t, `^server_id = \d{5,}, replica_parallel_workers = 32, sync_binlog = 1, replica_net_timeout = 4$`, changes.Online.String())
+	assert.Equal(t, []string{"sync_binlog"}, changes.Persisted)
+	assert.Len(t, changes.Plugins, 3)
+	assert.NotContains(t, settings.Writable().Group(), "read_only")
+
+	other := stock(map[string]string{"server_uuid": "5c1a2b3d-0000-11ef-0000-000000000002"})
+	assert.NotEqual(t, settings[0], ParseSettings(deploy.MyCnf).For(other, "10.0.0.6", false)[0])
+}
+
+func TestTheClientsComplaintHasNoPassword(t *testing.T) {
+	complaint := "--------------\nCREATE USER a IDENTIFIED BY 'sesame'\n--------------\n\nERROR 1064 (42000) at line 2: near 'sesame'\n"
+	assert.Equal(t, "ERROR 1064 (42000) at line 2: near '…'", errorLine(complaint, []string{"", "sesame"}))
+}
