@@ -160,3 +160,25 @@ func TestForRestored(t *testing.T) {
 	_, err = ForRestored(cases(t)["healthy/all-well"], "d", "S", was, "ann", "")
 	assert.ErrorContains(t, err, "only what is quarantined or in maintenance")
 }
+
+// TestTheEmptyCandidateOfANewProductIsCloned: it is the only acker by name, and no commit waits for it.
+func TestTheEmptyCandidateOfANewProductIsCloned(t *testing.T) {
+	for _, masterWaits := range []bool{false, true} {
+		c := cases(t)["healthy/all-well"]
+		c.Chain.Servers, c.Chain.HighWater = slices.Clone(c.Chain.Servers[:2]), topology.GTIDSet{}
+		master, candidate := c.Chain.Servers[0].Name, c.Chain.Servers[1].Name
+		c.Chain.Servers[1].Standing = topology.Out
+		for _, v := range c.Views {
+			if f := v.Sightings[candidate].Facts; f != nil {
+				f.Link, f.Executed, f.ReplicaSemiSync = nil, topology.GTIDSet{}, false
+				v.Sightings[master].Facts.Source.Enabled = masterWaits
+			}
+		}
+		_, err := ForRebuild(c, candidate, "", "ann", "now", false)
+		if masterWaits {
+			assert.ErrorContains(t, err, "every write would wait")
+		} else {
+			assert.NoError(t, err)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -78,17 +79,22 @@ func (d *database) inspect(ctx context.Context) (err error) {
 	d.optionFile = dirs[dir] + "/zz-failoverd.cnf"
 	for giveUp := time.Now().Add(mysqlTimeout); ; retry.Sleep(ctx, 500*time.Millisecond) {
 		before := d.unit.property(ctx, "SubState")
-		if d.facts, err = d.mysql.Facts(ctx); err == nil || ctx.Err() != nil {
-			return err
-		}
-		switch now := d.unit.property(ctx, "SubState"); {
-		case now == before && (now == "dead" || now == "failed"):
-			return refusef("MySQL does not run").WithHelp("\"systemctl start %s\" starts it; \"journalctl -u %[1]s\" says why it stopped", d.unit)
-		case now == before && now == "running" && !d.grant.Known, time.Now().After(giveUp):
+		d.facts, err = d.mysql.Facts(ctx)
+		now := d.unit.property(ctx, "SubState")
+		runs, late := before == "running" && now == before, time.Now().After(giveUp) // one that stops answers too, and is read-only
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case runs && err == nil:
+			return nil
+		case now == before && (now == "dead" || now == "failed"), late && !runs:
+			return refusef("the unit %s does not run: it is in the state %s", d.unit, now).
+				WithHelp("\"systemctl start %s\" starts it; \"journalctl -u %[1]s\" says why it stopped", d.unit)
+		case runs && (!d.grant.Known || late): // a server of the inventory may be in the midst of a clone
 			return refusef("root cannot log in to MySQL: %v", err).WithHelp("\"mysql\" must log in as root without asking, here and " +
 				"at each stop of the server: write user and password into the section [client] of ~root/.my.cnf, with mode 0600")
 		}
-		d.console.Waits("MySQL does not answer yet: " + err.Error())
+		d.console.Waits("MySQL starts or stops, and does not answer yet")
 	}
 }
 
@@ -199,7 +205,10 @@ func (d *database) planData(p *Plan) {
 		})
 	case d.start == firstServer, d.facts.Source == "" && d.facts.Writable() && !d.facts.HasAccount(d.grant.Dump.User):
 		p.add("create the accounts "+names, func(ctx context.Context) error {
-			return d.mysql.CreateAccounts(ctx, d.facts, accounts, dump.Grants(conn.Account(d.grant.Dump)), d.grant.Dump.Password)
+			if err := d.mysql.CreateAccounts(ctx, d.facts, accounts, dump.Grants(conn.Account(d.grant.Dump)), d.grant.Dump.Password); err != nil {
+				return err
+			}
+			return d.checkLogins(ctx)
 		})
 	}
 	if d.start != firstServer {
@@ -215,6 +224,18 @@ func (d *database) planData(p *Plan) {
 		p.note("No new server can be cloned from this one until these tables are InnoDB: %s.", strings.Join(d.facts.NotInnoDB, ", "))
 	}
 	p.note("From now on MySQL starts read-only. Until \"failoverd mode %s auto\", run SET GLOBAL read_only = OFF after a restart.", d.product)
+}
+
+// checkLogins finds accounts that were there before, with other passwords. What else keeps the watchers out, they say themselves.
+func (d *database) checkLogins(ctx context.Context) error {
+	for _, account := range []api.Account{d.grant.Probe, d.grant.Control, d.grant.Replication, d.grant.Dump} {
+		login := conn.Login{Addr: net.JoinHostPort(d.Address, d.facts.Variables["port"]), Account: conn.Account(account)}
+		if _, err := conn.MissingGrants(ctx, login, nil); conn.Denied(err) {
+			return refusef("the account %s cannot log in with the watchers' password: %v", account.User, err).
+				WithHelp("if it is left from another installation that no longer runs, DROP USER it")
+		}
+	}
+	return nil
 }
 
 const (

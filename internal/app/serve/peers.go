@@ -71,7 +71,7 @@ func (p *peers) apiURL(id string) string {
 		return p.cfg.API.Advertise
 	}
 	for _, w := range p.cfg.Watchers {
-		if w.ID == id {
+		if w.ID == id && !p.enrolledAnew(w) {
 			return w.API
 		}
 	}
@@ -83,6 +83,11 @@ func (p *peers) apiURL(id string) string {
 		}
 	}
 	return ""
+}
+
+// enrolledAnew reports whether a host has enrolled under the ID of a configured watcher, at another address.
+func (p *peers) enrolledAnew(w config.Watcher) bool {
+	return p.cfg.Enroll.Given() && slices.ContainsFunc(p.node.Peers(), func(m cluster.Peer) bool { return m.ID == w.ID && m.Addr != w.Raft })
 }
 
 // bufferPool holds reusable buffers for the other watchers' responses, which are large and frequent with hundreds of products.
