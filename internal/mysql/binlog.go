@@ -72,7 +72,7 @@ func (c Config) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield 
 	syncer := replication.NewBinlogSyncer(replication.BinlogSyncerConfig{
 		ServerID: 1<<31 + rand.Uint32N(1<<31), Flavor: gomysql.MySQLFlavor,
 		Host: host, Port: uint16(number), User: account.User, Password: account.Password, TLSConfig: c.binlogTLS(host),
-		Localhost: "failoverd",
+		Localhost: LogReaderHost,
 		Option: func(cn *client.Conn) error {
 			_, err := cn.Execute(ownReaderSQL)
 			return err
@@ -187,3 +187,6 @@ func (s *Server) Engine(ctx context.Context, schema, table string) (engine strin
 	})
 	return engine, err
 }
+
+// LogReaderHost is the host that failoverd reports when it reads a binary log. SHOW REPLICAS lists such a reader, which is no server.
+const LogReaderHost = "failoverd"

@@ -8,9 +8,26 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
+
+// TestDiscoverTakesADumpServiceForNoServer: it reads the binary log as a replica does.
+func TestDiscoverTakesADumpServiceForNoServer(t *testing.T) {
+	replicating(t)
+	source := mysqltest.Servers.Started().Server("a")
+	reader := mysql.Config{Addr: source.Addr(), Account: credentials.Replication.Account}
+	var executed string
+	require.NoError(t, source.DB().QueryRowContext(t.Context(), "SELECT @@gtid_executed").Scan(&executed))
+	require.NoError(t, reader.ReadBinlog(t.Context(), topology.MustGTIDSet(executed), func([]byte) (bool, error) {
+		_, findings, err := Discover(t.Context(), source.Addr(), credentials)
+		for _, f := range findings {
+			assert.False(t, f.Requirement == "reachable" && f.Level != OK, "%+v", f)
+		}
+		return false, err
+	}, func() (bool, error) { return true, nil }))
+}
 
 // TestDiscoverNamesATwin: a replica that was made from its source's files, auto.cnf included, does not replicate. A walk
 // that starts there would see only this server.
