@@ -24,8 +24,8 @@ var (
 	shellWord = regexp.MustCompile(`(?:"[^"]*"|'[^']*'|[^\s"'])+`)
 	// hostPrompt begins a line that is for one of several hosts.
 	hostPrompt = regexp.MustCompile(`^\w+# `)
-	// runsAlone needs neither a server nor a watcher. What follows a pipe or "<<" needs more.
-	runsAlone = regexp.MustCompile(`^(failoverd (tls|key|version|man)|cat|mv) [^|<]*$|^failoverd grants( >\S+)?$`)
+	// runsAlone needs neither a server nor a watcher. What follows a pipe or "<<" needs more. No absolute path is touched.
+	runsAlone = regexp.MustCompile(`^failoverd (tls|key|version|man) [^|<]*$|^(cat|mv)( >?[\w.][\w./-]*)+$|^failoverd grants( >\S+)?$`)
 )
 
 // linesOfTheManual are in the order in which a reader meets them. docs/commands.md is compared as a whole.

@@ -14,7 +14,6 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"reflect"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -26,8 +25,7 @@ import (
 // Client calls the watchers' API. It is safe for concurrent use. A failed call returns the watcher's *Error, or ErrUnreachable if no
 // watcher answered. If a change was sent and its answer was lost, the error matches ErrUnknownOutcome instead.
 type Client struct {
-	given          []string // as NewClient got them
-	endpoints      []string // their base URLs at that time
+	watchers       func() []string // their present base URLs
 	reads, changes *http.Client
 	first          atomic.Int32 // the endpoint that answered last
 
@@ -62,11 +60,11 @@ func NewClient(addresses []string, tlsConfig *tls.Config) (*Client, error) {
 	if len(addresses) == 0 {
 		return nil, errors.New("no watcher's address is given: use --endpoints or FAILOVERD_ENDPOINTS")
 	}
-	c := &Client{RetryFor: defaultRetryFor, given: addresses}
-	var err error
-	if c.endpoints, err = baseURLs(addresses, tlsConfig != nil); err != nil {
+	watchers, err := endpoints.Follow(addresses, func(entries []string) ([]string, error) { return baseURLs(entries, tlsConfig != nil) })
+	if err != nil {
 		return nil, err
 	}
+	c := &Client{RetryFor: defaultRetryFor, watchers: watchers}
 	transport := &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
 		TLSClientConfig:     tlsConfig,
@@ -106,16 +104,6 @@ func baseURLs(addresses []string, withTLS bool) (urls []string, err error) {
 		urls = append(urls, u.Scheme+"://"+u.Host)
 	}
 	return urls, nil
-}
-
-// watchers returns the base URLs to ask. It reads files with addresses again, so that a running service finds new watchers.
-func (c *Client) watchers() []string {
-	if slices.ContainsFunc(c.given, endpoints.IsFile) {
-		if now, err := baseURLs(c.given, c.tls() != nil); err == nil {
-			return now
-		}
-	}
-	return c.endpoints
 }
 
 // exchange is one API request and the variable that its response is decoded into.

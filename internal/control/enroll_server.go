@@ -138,7 +138,8 @@ func (s *Service) admitEnrolled(ctx context.Context, by Caller, product string, 
 	observed := p.Mode != topology.Auto && status.Standing == topology.Out && !status.Excluded && now.State == api.AdmissionBlocked
 	switch {
 	case status.Seat == topology.Master && status.Up, now.State == api.Admitted:
-		now.Admission = api.Admission{State: api.Admitted, Text: fmt.Sprintf("%s is in rotation in %s, in the seat %s", server.Name, product, status.Seat)}
+		now.Admission = api.Admission{State: api.Admitted, Text: fmt.Sprintf("%s is in rotation in %s, in the seat %s", server.Name,
+			product, status.Seat)}
 	case observed:
 		now.Admission = api.Admission{State: api.Admitted, Text: fmt.Sprintf("%s is in the inventory of %s, and comes into rotation "+
 			"with \"failoverd mode %s auto\"", server.Name, product, product)}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +23,6 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/rfc2136"
 	"github.com/failoverd/failoverd/internal/follow/route53"
 	"github.com/failoverd/failoverd/internal/host/config"
-	"github.com/failoverd/failoverd/internal/host/endpoints"
 	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/publish"
@@ -38,8 +36,7 @@ type Config struct {
 	// Stores are further stores that the watchers publish to. All are read, and the newest config counts.
 	// The caller opens them and sets Opened.
 	Stores []config.Store `yaml:"stores"`
-	// Endpoints are the watchers' base URLs, https://host:port. All are
-	// listened to at once.
+	// Endpoints are the watchers' base URLs, https://host:port, or the paths of files with such. All are listened to at once.
 	Endpoints []string `yaml:"endpoints"`
 	// Products are those that this web server needs. It then hears of no others. Empty means all.
 	Products []string `yaml:"products"`
@@ -149,9 +146,6 @@ func Load(path string) (Config, error) {
 	if err := yaml.UnmarshalWithOptions(source, &cfg, yaml.Strict()); err != nil && !errors.Is(err, io.EOF) {
 		return Config{}, fmt.Errorf("%s: %s", path, yaml.FormatError(err, false, true))
 	}
-	if cfg.Endpoints, err = endpoints.Expand(cfg.Endpoints); err != nil {
-		return Config{}, fmt.Errorf("%s:%d: %w", path, textfile.LineOf(source, "$.endpoints"), err)
-	}
 	if wrong := cfg.check(); wrong != nil {
 		return Config{}, fmt.Errorf("%s:%d: %w", path, textfile.LineOf(source, wrong.place), wrong)
 	}
@@ -181,10 +175,9 @@ func (c *Config) check() *validationError {
 	if len(c.PublicKeys) == 0 && len(c.Trust) == 0 {
 		return &validationError{"$.publicKeys", "no key is given, so no document would count"}
 	}
-	for i, endpoint := range c.Endpoints {
-		u, err := url.Parse(endpoint)
-		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" {
-			return &validationError{fmt.Sprintf("$.endpoints[%d]", i), "want https://host:port"}
+	for i := range c.Endpoints {
+		if _, err := watcherURLs(c.Endpoints[i : i+1]); err != nil {
+			return &validationError{fmt.Sprintf("$.endpoints[%d]", i), err.Error()}
 		}
 	}
 	if (c.TLS.Cert == "") != (c.TLS.Key == "") {

@@ -40,7 +40,8 @@ type reporter struct {
 	machine   string
 	products  []string
 	every     time.Duration
-	endpoints []string
+	present   func() []string
+	endpoints []string    // as present returned them last
 	restUntil []time.Time // by endpoint
 	leader    int         // the endpoint that took the last report
 	told      bool        // some watcher knows of this follower
@@ -48,7 +49,7 @@ type reporter struct {
 
 func newReporter(cfg Config, configs *source.Source, running *running, logger hclog.Logger) *reporter {
 	r := &reporter{running: running, logger: logger, client: configs.Client(), refused: configs.Refusal, every: cfg.Report,
-		endpoints: cfg.Endpoints, restUntil: make([]time.Time, len(cfg.Endpoints))}
+		present: configs.Endpoints}
 	r.id, r.machine = identity(cfg)
 	r.products = cfg.Products
 	r.every = cmp.Or(r.every, wire.Every)
@@ -85,6 +86,9 @@ func (r *reporter) run(ctx context.Context) {
 
 // tell gives a report to the leader. Every endpoint is asked once at most.
 func (r *reporter) tell(ctx context.Context, report func(time.Time) wire.Report) {
+	if now := r.present(); !slices.Equal(now, r.endpoints) {
+		r.endpoints, r.restUntil, r.leader = now, make([]time.Time, len(now)), 0
+	}
 	var left []int // the one that took the last report first
 	for i := range r.endpoints {
 		if at := (r.leader + i) % len(r.endpoints); time.Now().After(r.restUntil[at]) {

@@ -2,14 +2,17 @@ package follow
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/failoverd/failoverd/internal/follow/source"
+	"github.com/failoverd/failoverd/internal/host/endpoints"
 	"github.com/failoverd/failoverd/internal/object"
 )
 
@@ -36,9 +39,25 @@ func NewSource(cfg Config, logger hclog.Logger) (*source.Source, error) {
 	if err != nil {
 		return nil, err
 	}
+	watchers, err := endpoints.Follow(cfg.Endpoints, watcherURLs)
+	if err != nil {
+		return nil, err
+	}
 	id, _ := identity(cfg)
-	return source.New(source.Config{Stores: stores, Poll: cmp.Or(cfg.Poll, defaultPoll), Endpoints: cfg.Endpoints, Client: client, ID: id,
+	return source.New(source.Config{Stores: stores, Poll: cmp.Or(cfg.Poll, defaultPoll), Endpoints: watchers, Client: client, ID: id,
 		Trust: cfg.trust, Products: cfg.Products, AllowEmpty: cfg.AllowEmpty, CacheDir: cfg.CacheDir}, logger)
+}
+
+// watcherURLs returns the base URLs that the entries of Config.Endpoints name.
+func watcherURLs(entries []string) ([]string, error) {
+	urls, err := endpoints.Expand(entries)
+	for _, endpoint := range urls {
+		u, err := url.Parse(endpoint)
+		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" {
+			return nil, errors.New("want https://host:port")
+		}
+	}
+	return urls, err
 }
 
 // httpClient is the client for the watchers.

@@ -180,6 +180,19 @@ func TestAStuckOrUselessEndpointHoldsNothingUp(t *testing.T) {
 	assert.Less(t, asked.Load(), int32(50), "no busy loop")
 }
 
+func TestARunningFollowerFindsAWatcherThatItsFileNamesLater(t *testing.T) {
+	w := newWorld(t)
+	dead := httptest.NewServer(http.NotFoundHandler())
+	dead.Close()
+	cfg := w.config()
+	cfg.Store, cfg.Endpoints = nil, []string{w.write("watchers", dead.URL)}
+	watcher := w.watch(cfg)
+	w.feed.Set(w.render(1, "db1"))
+	require.Nil(t, watcher.Head())
+	w.write("watchers", "# replaced\n"+w.endpoint+"\n")
+	next(t, watcher, nil)
+}
+
 func TestStartsFromTheLastGoodCopy(t *testing.T) {
 	w := newWorld(t)
 	w.feed.Set(w.render(1, "db1"))

@@ -114,6 +114,8 @@ func (e *enrollment) run(ctx context.Context, approved Plan) error {
 	if err := plan.run(ctx, e.console); err != nil {
 		return err
 	}
+	// Other watchers may have enrolled meanwhile. If this fails, the timer does it within a minute.
+	_, _ = refresh(ctx, api.CertificateRoles(e.Roles)[0])
 	for _, role := range machineRoles {
 		if err := os.Remove(e.state(role + ".key")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

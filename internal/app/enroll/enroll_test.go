@@ -98,7 +98,7 @@ func TestTheServicesReadWhatIsWrittenForThem(t *testing.T) {
 		assert.NotContains(t, template.content, `product "shop"`, kind)
 		web, err := follow.Load(saved(t, followYAML("1.10", "", []proxy.Config{{Product: "1.10", Writer: DefaultProxy}}, []Target{target})))
 		require.NoError(t, err)
-		assert.Equal(t, []string{"1.10", "https://w1:7480", target.Path}, []string{web.Products[0], web.Endpoints[0], web.Targets[0].Path})
+		assert.Equal(t, []string{"1.10", target.Path}, []string{web.Products[0], web.Targets[0].Path})
 	}
 }
 

@@ -46,7 +46,7 @@ func (h *host) planWatcher(p *Plan, grant api.Grant) {
 		return watchersList(watchers).write()
 	})
 	if len(watchers) < 3 {
-		h.outcome = append(h.outcome, "Enroll a third watcher: until then a failover needs both.")
+		h.outcome = append(h.outcome, "Until a third watcher has enrolled, a failover needs both of the first two.")
 	}
 	if len(grant.NotShared) > 0 {
 		h.outcome = append(h.outcome, fmt.Sprintf("The leader's watcher.yaml also has %s. Add the same here, and restart %s.",

@@ -29,8 +29,8 @@ type Config struct {
 	// Stores are polled every Poll. The keys are their names in logs and errors.
 	Stores map[string]object.Store
 	Poll   time.Duration
-	// Endpoints are the watchers' base URLs. Client sends the requests, and ID names this web server in them.
-	Endpoints []string
+	// Endpoints returns the watchers' present base URLs. Client sends the requests, and ID names this web server in them.
+	Endpoints func() []string
 	Client    *http.Client
 	ID        string
 	// Trust reads the public keys. It is called for every document, so that a new key needs no restart.
@@ -121,11 +121,28 @@ func (s *Source) Run(ctx context.Context) {
 	for name, store := range s.cfg.Stores {
 		wg.Go(func() { s.pollStore(ctx, name, store) })
 	}
-	for _, endpoint := range s.cfg.Endpoints {
-		wg.Go(func() { s.pollEndpoint(ctx, endpoint) })
+	polled := map[string]context.CancelFunc{}
+	for running := true; running; running = retry.Sleep(ctx, s.cfg.Poll) {
+		present := s.Endpoints()
+		for _, endpoint := range present {
+			if polled[endpoint] == nil {
+				one, stop := context.WithCancel(ctx)
+				polled[endpoint] = stop
+				wg.Go(func() { s.pollEndpoint(one, endpoint) })
+			}
+		}
+		for endpoint, stop := range polled {
+			if !slices.Contains(present, endpoint) {
+				stop()
+				delete(polled, endpoint)
+			}
+		}
 	}
 	wg.Wait()
 }
+
+// Endpoints returns the watchers' present base URLs.
+func (s *Source) Endpoints() []string { return s.cfg.Endpoints() }
 
 // updateCache saves the newest config to the cache file, CacheDelay after each change, until ctx ends. kept is what the file holds now.
 func (s *Source) updateCache(ctx context.Context, kept *publish.Head) {
@@ -158,7 +175,7 @@ func (s *Source) Refresh(ctx context.Context) error {
 		}
 	}
 	defer s.saveCache()
-	for _, endpoint := range s.cfg.Endpoints {
+	for _, endpoint := range s.Endpoints() {
 		asks[endpoint] = func() error {
 			body, err := s.fetch(ctx, endpoint, nil, 0)
 			if err != nil || body == nil {

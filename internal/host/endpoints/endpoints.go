@@ -5,6 +5,7 @@ package endpoints
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/host/textfile"
@@ -36,4 +37,21 @@ func Expand(entries []string) ([]string, error) {
 		}
 	}
 	return all, nil
+}
+
+// Follow returns a function with the present addresses, which read makes of the entries. If one of them is a file, each call reads
+// it again, and returns the addresses of the start while it is unreadable. An error is that of the first reading.
+func Follow(entries []string, read func(entries []string) ([]string, error)) (present func() []string, err error) {
+	first, err := read(entries)
+	if err != nil {
+		return nil, err
+	}
+	return func() []string {
+		if slices.ContainsFunc(entries, IsFile) {
+			if now, err := read(entries); err == nil {
+				return now
+			}
+		}
+		return first
+	}, nil
 }
