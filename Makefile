@@ -30,7 +30,7 @@ TESTS := GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-h
 FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|MustGTIDSet|GTIDSpan|Options\.(Go)?String)$$
 
 .PHONY: help build demo test test-short test-all lint check clean
-.PHONY: test-versions test-requirements test-cases test-rolling upgrade mutants sim sim-day faults soak cover
+.PHONY: test-versions test-requirements test-cases test-rolling test-hosts upgrade mutants sim sim-day faults soak cover
 .PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-proxy screenshots release check-package
 
 help:
@@ -77,6 +77,9 @@ test-cases: ## known ways to lose writes or to stall, on real servers, the slow 
 
 test-rolling: ## a rolling restart of real servers under writes, with a stop, a resume and a change of leader
 	$(GO) test ./testenv/e2e/upgrade -count=1 -run RollingRestart -rolling
+
+test-hosts: ## four Debian hosts under systemd, from getting started to power loss (needs root); ONLY=expression
+	$(GO) test ./testenv/hosts -run '^TestScenarios$$' -count=1 -timeout 3h -v -hosts -only '$(value ONLY)'
 
 test-requirements: ## break each requirement at a real candidate, then kill the master; ONLY=expression
 	$(GO) test ./testenv/soak -run '^TestABrokenRequirementLosesNothing$$' -count=1 -timeout 2h -v -requirements '$(or $(value ONLY),.)'

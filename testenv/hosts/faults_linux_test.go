@@ -63,7 +63,7 @@ func (t *trial) losePowerAndRewind(late time.Duration) {
 }
 
 // cutOffWithACommit unplugs the master and lets a local client write. The ledger does not know that row, so it must never be seen.
-// The client's exit status goes to /root/client.
+// The client's exit status goes to the file client.
 func (t *trial) cutOffWithACommit(master *Host) {
 	require.NoError(t, t.site.Subnet.Unplug(t.Context(), master.Name))
 	t.run(master, `rm -f client; setsid -f sh -c 'mysql -e "INSERT INTO shop.ledger VALUES (UUID())"; echo $? >client' &>/dev/null`)

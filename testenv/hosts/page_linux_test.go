@@ -61,6 +61,10 @@ func pageCommands(t *testing.T) (lines []line) {
 	return lines
 }
 
+func TestThePageHasTenCommandsAtMostAndEditsNoFile(t *testing.T) {
+	assert.NotEmpty(t, pageCommands(t))
+}
+
 // setUpAsThePageSays types the page's commands, with nothing replaced but the store, its keys and the tokens.
 func (t *trial) setUpAsThePageSays() {
 	began, lines := time.Now(), pageCommands(t.T)
@@ -136,7 +140,9 @@ func (t *trial) shareOperator(first *Host) {
 
 // gettingStarted checks what the page promises: a backup, and an application that follows the master.
 func gettingStarted(t *trial) {
-	t.note("%s", t.setUp)
+	if t.setUp != "" {
+		t.note("%s", t.setUp)
+	}
 	t.await("a backup in the store", func() error {
 		_, err := t.try(t.desk(), "failoverd backup ls shop -o json | jq -e 'length > 0'")
 		return err
@@ -145,7 +151,8 @@ func gettingStarted(t *trial) {
 
 	t.run(t.desk(), `mkdir -p /srv/shop; cat >/srv/shop/index.php <<'END'
 <?php
-$db = new PDO('mysql:host=127.0.0.1;port=6446;dbname=shop', 'shop', 'shop-secret');
+[$user, $password] = ['shop', 'shop-secret'];
+`+codeBlock(t.T, "php", "$db = ")+`
 $db->exec('CREATE TABLE IF NOT EXISTS visits (id SERIAL PRIMARY KEY)');
 $db->exec('INSERT INTO visits VALUES ()');
 echo $db->query('SELECT @@hostname')->fetchColumn();

@@ -41,6 +41,7 @@ var scenarios = []struct {
 }{
 	{"getting-started", running, gettingStarted},
 	{"switchovers", running, switchovers},
+	{"revoked-certificate", running, revokedCertificate},
 	{"wordpress-follows", running, wordPressFollows},
 	{"dump-and-drill", running, dumpAndDrill},
 	{"restore", running, restore},
@@ -66,6 +67,10 @@ var scenarios = []struct {
 	{"reboot-all", running, rebootAll},
 	{"power-loss-of-all", running, powerLossOfAll},
 
+	{"from-one-server", stock, fromOneServer},
+	{"from-running-chain", stock, fromRunningChain},
+	{"bad-tokens", stock, badTokens},
+	{"enroll-killed", stock, enrollKilled},
 	{"package-install", stock, packageInstall},
 	{"failed-first-start", stock, failedFirstStart},
 	{"adopt-doctor-auto", stock, adoptDoctorAuto},

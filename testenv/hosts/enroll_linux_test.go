@@ -1,0 +1,161 @@
+package hosts
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/promote"
+)
+
+const (
+	initCommand   = `export $KEYS; failoverd init --yes --product shop --store "$STORE"`
+	mysqldProcess = "systemctl show --value --property MainPID mysql"
+)
+
+// configureMySQL gives a server the settings that it had before failoverd came.
+func (t *trial) configureMySQL(h *Host, settings string) {
+	t.run(h, "echo '[mysqld] bind-address=0.0.0.0 "+settings+"' | tr ' ' '\\n' >/etc/mysql/mysql.conf.d/shop.cnf; systemctl restart mysql")
+}
+
+// openShop gives db1 data and an application that writes to it directly.
+func (t *trial) openShop() {
+	t.createShop(t.db(1))
+	t.sql(t.db(1), `USE shop; CREATE TABLE orders (id INT PRIMARY KEY, note CHAR(64)); SET cte_max_recursion_depth = 50000;
+		INSERT INTO orders WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000) SELECT i, SHA2(i, 256) FROM n`)
+	t.ledger = startLedger(t.site, t.db(1).Address+":3306")
+	t.awaitWrites()
+	t.since = time.Now()
+}
+
+// moveShop lets the application follow the master, and finds its old data at the next one.
+func (t *trial) moveShop() {
+	const orders = "SELECT COUNT(*), BIT_XOR(CRC32(note)) FROM shop.orders"
+	want := t.sql(t.db(1), orders)
+	require.True(t, strings.HasPrefix(want, "50000\t"), want)
+	t.run(t.desk(), "failoverd doctor shop")
+	t.ledger.writeTo(proxy)
+	t.awaitWrites()
+	t.switchover()
+	for _, h := range t.site.Hosts {
+		assert.Equal(t, want, t.sql(h, orders), h.Name)
+	}
+	t.assertPromotions(promote.Switchover)
+}
+
+func fromOneServer(t *trial) {
+	t.configureMySQL(t.db(1), "gtid_mode=OFF enforce_gtid_consistency=OFF")
+	t.openShop()
+	require.Equal(t, "OFF", t.sql(t.db(1), "SELECT @@gtid_mode"))
+	process := t.run(t.db(1), mysqldProcess)
+	t.setUpAsThePageSays()
+	t.note("%s", t.setUp)
+	assert.Equal(t, process, t.run(t.db(1), mysqldProcess), "the server in use was restarted")
+	t.moveShop()
+
+	cloned := t.lastClone(t.db(1))
+	t.restartsMySQL(func() { t.run(t.db(1), "systemctl restart mysql") }, t.db(1))
+	assert.Equal(t, "ON\t1", t.sql(t.db(1), "SELECT @@gtid_mode, @@super_read_only"), "the old option file must not win at the next start")
+	t.awaitHealthy()
+	assert.Equal(t, cloned, t.lastClone(t.db(1)))
+}
+
+func fromRunningChain(t *trial) {
+	for i, h := range t.site.Hosts {
+		t.sql(h, "RESET BINARY LOGS AND GTIDS")
+		t.configureMySQL(h, fmt.Sprintf("server_id=%d gtid_mode=ON enforce_gtid_consistency=ON", i+1))
+	}
+	t.sql(t.db(1), "CREATE USER repl IDENTIFIED BY 'repl-secret'; GRANT REPLICATION SLAVE ON *.* TO repl")
+	for replica, source := range map[int]int{2: 1, 3: 2, 4: 1} {
+		t.sql(t.db(replica), "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '"+t.db(source).Address+"', SOURCE_USER = 'repl', "+
+			"SOURCE_PASSWORD = 'repl-secret', SOURCE_AUTO_POSITION = 1, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_CONNECT_RETRY = 1; "+
+			"START REPLICA; SET PERSIST read_only = ON")
+	}
+	t.openShop()
+	for _, h := range t.site.Hosts {
+		t.awaitScript(h, "mysql -Ne 'SELECT id FROM shop.ledger LIMIT 1' | grep .")
+	}
+	process := t.run(t.db(1), mysqldProcess)
+	t.setUpAsThePageSays()
+	t.note("%s", t.setUp)
+	assert.Equal(t, process, t.run(t.db(1), mysqldProcess), "the master was restarted")
+	t.run(t.db(1), "failoverd doctor shop --fix --yes")
+	t.moveShop()
+	t.each(t.site.Hosts, "test -z \"$(mysql -Ne 'SELECT * FROM performance_schema.clone_status')\"")
+}
+
+// token makes a token at db1.
+func (t *trial) token(flags string) string {
+	return t.run(t.db(1), "failoverd token create --product shop "+flags)
+}
+
+func enrollKilled(t *trial) {
+	t.configureMySQL(t.db(1), "gtid_mode=OFF enforce_gtid_consistency=OFF")
+	t.openShop()
+	kills := t.killAtEachStep(t.db(1), initCommand)
+	for i, roles := range []string{"watcher,database", "watcher,database", "dump,web"} {
+		h, command := t.db(i+2), "failoverd enroll --yes "+t.token("--role "+roles)
+		kills += t.killAtEachStep(h, command)
+		before := t.hostState(h)
+		t.run(h, "test -e /etc/failoverd/enrolled; "+command)
+		assert.Equal(t, before, t.hostState(h), "a finished enrollment was repeated")
+	}
+	t.note("killed %d times", kills)
+	t.run(t.db(1), "failoverd mode shop auto --yes")
+	t.shareOperator(t.db(1))
+	t.awaitHealthy()
+	t.moveShop()
+	t.snapshotNow()
+}
+
+// killAtEachStep repeats a command until it ends by itself. It kills it after each step that is new, and in the first wait after that.
+func (t *trial) killAtEachStep(h *Host, command string) (kills int) {
+	seen := map[string]bool{}
+	for ; ; kills++ {
+		require.Less(t, kills, 60, "%s never finishes", h.Name)
+		ctx, kill := context.WithTimeout(t.Context(), patience)
+		cmd := h.Command(ctx, t.site.Assignments()+"exec 2>&1; "+command)
+		out, err := cmd.StdoutPipe()
+		require.NoError(t, err)
+		require.NoError(t, cmd.Start())
+		var said, step, killedAt string
+		for lines := bufio.NewScanner(out); killedAt == "" && lines.Scan(); {
+			said += lines.Text() + "\n"
+			moment := strings.TrimSpace(lines.Text())
+			switch {
+			case strings.HasPrefix(moment, "✓"):
+				step = moment
+			case strings.HasPrefix(moment, "…"):
+				moment = "the wait after " + step
+			default:
+				continue
+			}
+			if !seen[moment] {
+				seen[moment], killedAt = true, moment
+				kill()
+			}
+		}
+		err = cmd.Wait()
+		kill()
+		if killedAt == "" {
+			require.NoError(t, err, "%s after %d kills:\n%s", h.Name, kills, said)
+			require.Greater(t, kills, 3, "too few steps were seen:\n%s", said)
+			return kills
+		}
+		t.Logf("%s: killed at %s", h.Name, killedAt)
+		t.awaitScript(h, "! pgrep --full '^failoverd (init|enroll)'")
+	}
+}
+
+// hostState is all that an enrollment could change on a host, but for the list of watchers, which a timer keeps current.
+func (t *trial) hostState(h *Host) string {
+	return t.run(h, `find /etc/failoverd /etc/mysql /etc/systemd/system /var/lib -path '/var/lib/*' ! -path '/var/lib/failoverd*' -prune -o \
+			-path '/var/lib/failoverd*/*' -prune -o -printf '%p %m %u\n' -type f ! -name 'watchers' -exec sha256sum {} + | sort
+		systemctl show --property Id,UnitFileState,InvocationID mysql failoverd-{watcher,guard,dump,follow}
+		mysql -Ne 'SELECT user, host FROM mysql.user; SHOW DATABASES; SELECT * FROM performance_schema.persisted_variables'`)
+}
