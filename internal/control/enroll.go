@@ -149,7 +149,7 @@ func (s *Service) whyNotEnroll(hash, product string, host journal.Host) *api.Err
 	}
 	if taken := nameTaken(state, s.cluster.Watchers(), token.Product, host); taken != "" {
 		return api.Errorf(api.Refused, "token %s: %s", token.ID(), taken).
-			WithHelp("choose another --name or --address, or remove the old entry first; the token stays valid")
+			WithHelp("if that is this host, give the same --name and --address; if not, other ones. The token stays valid")
 	}
 	return nil
 }
@@ -278,16 +278,18 @@ func (l *refusalLimit) isNews(reason string, now time.Time) bool {
 // renewWithin is the remaining life below which a machine's certificate is renewed: half of its year.
 const renewWithin = 183 * 24 * time.Hour
 
-// Refresh returns the present watchers. It also renews shown, the caller's certificate, if an issuer signed that and half of its life
-// is over, or the issuer has been replaced since.
+// Refresh returns the present watchers. It also renews shown, the caller's certificate, if half of its life is over.
+// Only what the present issuer has signed is renewed: a former issuer may have been replaced because its key had leaked.
 func (s *Service) Refresh(by Caller, shown *x509.Certificate) (api.RefreshReply, error) {
 	reply, id := api.RefreshReply{Watchers: s.cluster.Watchers()}, by.Identity
-	fresh := id.Expires.Sub(s.clock.Now()) > renewWithin
 	switch {
-	case !id.Issued, fresh && (s.installation == nil || s.installation.Signed(shown)):
+	case !id.Issued || id.Expires.Sub(s.clock.Now()) > renewWithin:
 		return reply, nil
 	case s.installation == nil:
 		return reply, errNoIssuer
+	case !s.installation.Signed(shown):
+		return reply, api.Errorf(api.Refused, "a former issuer has signed this certificate, so it is not renewed").
+			WithHelp("enroll this host again: " + helpNewToken)
 	}
 	chain, err := s.installation.Sign(shown.PublicKey,
 		pki.Request{Role: id.Role, Name: id.Name, Hosts: id.Hosts, Products: id.Products, Since: id.Since})

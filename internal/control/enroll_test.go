@@ -274,7 +274,7 @@ func TestTheFirstServerKeepsItsPlaceUntilItsTokenIsRevoked(t *testing.T) {
 	assert.ErrorContains(t, err, "no valid token")
 }
 
-func TestACertificateIsRenewedAtHalfItsLifeOrForANewIssuer(t *testing.T) {
+func TestTheIssuerRenewsItsOwnCertificatesAtHalfTheirLife(t *testing.T) {
 	e := newEnrolling(t)
 	for name, c := range map[string]struct {
 		signer        installation
@@ -283,7 +283,7 @@ func TestACertificateIsRenewedAtHalfItsLifeOrForANewIssuer(t *testing.T) {
 	}{
 		"young":          {e.issuer, 200 * 24 * time.Hour, true, false},
 		"half over":      {e.issuer, 180 * 24 * time.Hour, true, true},
-		"former issuer":  {newInstallation(t), 300 * 24 * time.Hour, true, true},
+		"former issuer":  {newInstallation(t), time.Hour, true, false},
 		"made with file": {e.issuer, time.Hour, false, false},
 	} {
 		key := newKey(t)
@@ -292,7 +292,7 @@ func TestACertificateIsRenewedAtHalfItsLifeOrForANewIssuer(t *testing.T) {
 		old := leafOf(t, string(chain))
 		reply, err := e.service.Refresh(control.Caller{Identity: pki.Identity{Role: pki.RoleGuard, Name: "db1", Products: []string{"shop"},
 			Issued: c.issued, Expires: old.NotAfter}}, old)
-		require.NoError(t, err)
+		assert.Equal(t, name == "former issuer", err != nil, name)
 		assert.Len(t, reply.Watchers, 3)
 		if !assert.Equal(t, c.renew, reply.Certificate != "", name) || !c.renew {
 			continue

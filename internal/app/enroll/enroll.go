@@ -209,11 +209,12 @@ func (e *enrollment) key(role string, create bool) (pem string, request []byte, 
 func (e *enrollment) checkSameOwner(role string) error {
 	path, wanted := etc(role+".crt"), api.CertificateFor(role, e.product, e.Name, e.Address)
 	present, err := pki.Inspect(path)
-	if err != nil || present.Name == wanted.Name && slices.Equal(present.Products, wanted.Products) &&
-		slices.Equal(present.Hosts, wanted.Hosts) {
+	unbound := len(present.Products) == 0 && !present.Issued // as certificates were before 0.3.0
+	if err != nil || present.Name == wanted.Name && slices.Equal(present.Hosts, wanted.Hosts) &&
+		(unbound || slices.Equal(present.Products, wanted.Products)) {
 		return nil
 	}
-	return refusef("this host is enrolled already: %s is for %s", path, strings.Join(slices.Concat([]string{present.Name}, present.Hosts,
-		present.Products), ", ")).WithHelp("a host has one name, one address and one product. To start over, " +
-		"purge the package and install it again")
+	owner := strings.Join(slices.Concat([]string{present.Name}, present.Hosts, present.Products), ", ")
+	return refusef("this host has the role already, under another name, address or product: %s is for %s", path, owner).
+		WithHelp("give the same again. To start this role over, move that file and the configuration that names it away")
 }

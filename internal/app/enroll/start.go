@@ -54,10 +54,11 @@ func startOf(f local.Facts, g api.Grant, name, product string) (start, error) {
 	}
 	refusal := refusef("%s has %s, and does not replicate from a server of %s: enroll never overwrites data", name, contents, product)
 	if g.Master == "" {
-		return 0, refusal.WithHelp("the dump slave is a copy. Enroll this server with the role database, or start from an empty one")
+		return 0, refusal.WithHelp("only the first server of a product keeps its data: enroll it with a new token for the role database")
 	}
-	return 0, refusal.WithHelp("%s is the master of %s. Give this server a product of its own with another token, or empty it. "+
-		"If %[1]s is still alone and this server should be the master, revoke the token of %[1]s: \"failoverd token ls\"", g.Master, product)
+	return 0, refusal.WithHelp("if it is in the inventory already, give --name and --address as \"failoverd inventory\" has them. "+
+		"Else give it a product of its own. To make it the master of %s while %s is still alone there, revoke that one's token "+
+		"(\"failoverd token ls\") and take a new token", product, g.Master)
 }
 
 // joinText describes the step that brings the server into the product.

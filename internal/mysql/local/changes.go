@@ -69,6 +69,9 @@ func (s Server) StartReadOnly(ctx context.Context) error {
 	return s.exec(ctx, statements...)
 }
 
+// Open makes the server writable.
+func (s Server) Open(ctx context.Context) error { return s.exec(ctx, "SET GLOBAL read_only = OFF") }
+
 // gtidModes are the values of gtid_mode in the order in which a running server must pass them.
 var gtidModes = []string{"OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON"}
 

@@ -36,7 +36,8 @@ var factsSQL = []string{
 		"User IN ('root', 'debian-sys-maint', 'mysql.sys', 'mysql.session', 'mysql.infoschema'))",
 	"SELECT 'engine', CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE TABLE_TYPE = 'BASE TABLE' " +
 		"AND ENGINE <> 'InnoDB' AND TABLE_SCHEMA NOT IN " + systemSchemas + " LIMIT 10",
-	"SELECT 'source', CONCAT(Host, ':', Port) FROM mysql.slave_master_info WHERE Host <> '' ORDER BY Channel_name LIMIT 1",
+	"SELECT 'source', CONCAT(HOST, ':', PORT) FROM performance_schema.replication_connection_configuration WHERE HOST <> '' " +
+		"ORDER BY CHANNEL_NAME LIMIT 1",
 	"SELECT 'replica', ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' LIMIT 1",
 }
 
@@ -74,6 +75,12 @@ func (f Facts) Port() int {
 
 // Writable reports whether clients can write.
 func (f Facts) Writable() bool { return f.Variables["read_only"] == "OFF" }
+
+// SemiSync reports whether commits wait for acknowledgements, or the server gives such.
+func (f Facts) SemiSync() bool {
+	return slices.ContainsFunc(append([]string{"rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled"}, masterWaits...),
+		func(name string) bool { return f.Variables[name] == "ON" })
+}
 
 // InChain reports whether the server has a source or a replica.
 func (f Facts) InChain() bool { return f.Source != "" || f.HasReplicas }

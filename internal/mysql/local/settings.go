@@ -76,10 +76,10 @@ func (f Facts) logName(basename string) string {
 	return path
 }
 
-// byHostName reports whether an account can log in only if the server resolves names.
+// byHostName reports whether an account needs the server to resolve names. One for localhost does, when its client connects to 127.0.0.1.
 func byHostName(account string) bool {
 	host := account[strings.LastIndex(account, "@")+1:]
-	return host != "localhost" && !strings.Contains(host, ":") && strings.Trim(host, "0123456789./%_") != ""
+	return !strings.Contains(host, ":") && strings.Trim(host, "0123456789./%_") != ""
 }
 
 func number(text string) int {
@@ -98,9 +98,34 @@ func onlyLoopback(bind string) bool {
 // closing lists the settings that make a server start read-only.
 var closing = []string{"read_only", "super_read_only"}
 
-// Writable returns the settings without those that make the server start read-only.
+// Writable returns the settings for a start after which the server takes writes.
 func (all Settings) Writable() Settings {
-	return slices.DeleteFunc(slices.Clone(all), func(s Setting) bool { return slices.Contains(closing, s.Name) })
+	out := slices.Clone(all)
+	for i, s := range out {
+		if slices.Contains(closing, s.Name) {
+			out[i].Value = "OFF"
+		}
+	}
+	return out
+}
+
+// Unread returns the settings that mysqld would not start with. options are the lines that my_print_defaults prints.
+func (all Settings) Unread(options string) (unread Settings) {
+	values := map[string][]string{}
+	for line := range strings.Lines(options) {
+		name, value, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(line), "--"), "=")
+		name = Setting{Name: strings.ReplaceAll(name, "-", "_")}.variable()
+		if name != "plugin_load_add" { // else the last one wins
+			values[name] = nil
+		}
+		values[name] = append(values[name], value)
+	}
+	for _, s := range all {
+		if !slices.ContainsFunc(values[s.variable()], func(value string) bool { return strings.EqualFold(value, s.Value) }) {
+			unread = append(unread, s)
+		}
+	}
+	return unread
 }
 
 // Group returns the settings as the group [mysqld] of an option file.
@@ -135,6 +160,9 @@ var timing = map[string]when{
 	"plugin_load_add": elsewhere,
 }
 
+// masterWaits lists the names of the variable that switches semi-sync on at a master.
+var masterWaits = []string{"rpl_semi_sync_source_enabled", "rpl_semi_sync_master_enabled"}
+
 // Changes are the differences between a running server and its settings.
 type Changes struct {
 	// Online can be set now. Restart are needed and take a restart. Later take effect at the next start.
@@ -152,6 +180,9 @@ func (all Settings) Changes(f Facts) (c Changes) {
 		now, exists := f.Variables[name]
 		if plugin, _, _ := strings.Cut(s.Value, "="); name == "plugin_load_add" && !slices.Contains(f.Plugins, plugin) {
 			c.Plugins = append(c.Plugins, s.Value)
+		}
+		if slices.Contains(f.Persisted, name) && slices.Contains(masterWaits, name) { // it would wait for ever after a start
+			c.Persisted = append(c.Persisted, name)
 		}
 		if !exists || timing[name] == elsewhere || strings.HasPrefix(name, "rpl_semi_sync") {
 			continue

@@ -39,7 +39,7 @@ func TestAServerInUseKeepsWhatCannotChangeWithoutHarm(t *testing.T) {
 
 func TestAStockServerGetsAnIDOfItsOwnAndListensToTheNetwork(t *testing.T) {
 	f := stock(map[string]string{"sync_binlog": "0"})
-	f.Persisted, f.Accounts = []string{"sync_binlog", "max_connections"}, []string{"app@10.0.%", "app@localhost", "app@fd00::1"}
+	f.Persisted, f.Accounts = []string{"sync_binlog", "max_connections"}, []string{"app@10.0.%", "app@fd00::1"}
 	settings := ParseSettings(deploy.MyCnf).For(f, "10.0.0.5", false)
 	changes := settings.Changes(f)
 	assert.Equal(t, "bind_address = *", changes.Restart.String())
@@ -47,10 +47,26 @@ func TestAStockServerGetsAnIDOfItsOwnAndListensToTheNetwork(t *testing.T) {
 	assert.Regexp(t, `^server_id = \d{5,}, replica_parallel_workers = 32, sync_binlog = 1, replica_net_timeout = 4$`, changes.Online.String())
 	assert.Equal(t, []string{"sync_binlog"}, changes.Persisted)
 	assert.Len(t, changes.Plugins, 3)
-	assert.NotContains(t, settings.Writable().Group(), "read_only")
+	assert.Contains(t, settings.Writable().Group(), "\nsuper_read_only = OFF\nread_only = OFF\n")
 
 	other := stock(map[string]string{"server_uuid": "5c1a2b3d-0000-11ef-0000-000000000002"})
 	assert.NotEqual(t, settings[0], ParseSettings(deploy.MyCnf).For(other, "10.0.0.6", false)[0])
+}
+
+func TestWhatWouldHarmAServerAtItsNextStartIsFound(t *testing.T) {
+	f := stock(nil)
+	f.Accounts, f.Persisted = []string{"app@localhost"}, []string{"rpl_semi_sync_source_enabled"}
+	settings := ParseSettings(deploy.MyCnf).For(f, "10.0.0.5", true)
+	assert.Contains(t, settings, Setting{"skip_name_resolve", "OFF"}, "the application may connect to 127.0.0.1")
+	assert.Equal(t, f.Persisted, settings.Changes(f).Persisted)
+
+	options := "--bind-address=127.0.0.1\n"
+	assert.Equal(t, settings, settings.Unread(options))
+	for _, s := range settings {
+		options += "--" + s.Name + "=" + s.Value + "\n"
+	}
+	assert.Empty(t, settings.Unread(options+"--plugin-load-add=audit.so\n"))
+	assert.Equal(t, "gtid_mode = ON", settings.Unread(options+"--gtid-mode=OFF\n").String())
 }
 
 func TestTheClientsComplaintHasNoPassword(t *testing.T) {

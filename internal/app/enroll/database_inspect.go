@@ -1,0 +1,61 @@
+package enroll
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+)
+
+// mysqlTimeout is how long MySQL may take to start, as after a clone.
+const mysqlTimeout = 2 * time.Minute
+
+// inspect finds the server's unit and option directory, and reads its facts.
+func (d *database) inspect(ctx context.Context) (err error) {
+	at := slices.IndexFunc([]unit{"mysql", "mysqld"}, func(u unit) bool {
+		d.unit = u
+		return u.installed(ctx) && u.property(ctx, "Id") == string(u)+".service" // and is no alias
+	})
+	dirs := []string{"/etc/mysql/mysql.conf.d", "/etc/mysql/conf.d", rpmOptionDir}
+	dir := slices.IndexFunc(dirs, exists)
+	if at < 0 || dir < 0 {
+		return refusef("MySQL is not installed here: there is no unit mysql or mysqld, or none of %s", strings.Join(dirs, ", ")).
+			WithHelp("install the package mysql-server, and give the same command again")
+	}
+	d.optionFile = dirs[dir] + "/zz-failoverd.cnf"
+	for giveUp := time.Now().Add(mysqlTimeout); ; retry.Sleep(ctx, 500*time.Millisecond) {
+		before := d.unit.property(ctx, "SubState")
+		d.facts, err = d.mysql.Facts(ctx)
+		now := d.unit.property(ctx, "SubState")
+		runs, late := before == "running" && now == before, time.Now().After(giveUp) // one that stops answers too, and is read-only
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case runs && err == nil:
+			return d.checkSameServer(ctx)
+		case now == before && (now == "dead" || now == "failed"), late && !runs:
+			return refusef("the unit %s does not run: it is in the state %s", d.unit, now).
+				WithHelp("\"systemctl start %s\" starts it; \"journalctl -u %[1]s\" says why it stopped", d.unit)
+		case runs && (!d.grant.Known || late): // a server of the inventory may be in the midst of a clone
+			return refusef("root cannot log in to MySQL: %v", err).WithHelp("\"mysql\" must log in as root without asking, here and " +
+				"at each stop of the server: write user and password into the section [client] of ~root/.my.cnf, with mode 0600")
+		}
+		d.console.Waits("MySQL starts or stops, and does not answer yet")
+	}
+}
+
+// checkSameServer makes sure that the client has reached the server of the unit. Root's option file may lead it to another one.
+func (d *database) checkSameServer(ctx context.Context) error {
+	uuid, _ := os.ReadFile(filepath.Join(d.facts.Variables["datadir"], "auto.cnf")) // what cannot be read is not the same
+	pid, _ := os.ReadFile(d.facts.Variables["pid_file"])
+	if strings.Contains(string(uuid), d.facts.Variables["server_uuid"]) && strings.TrimSpace(string(pid)) == d.unit.property(ctx, "MainPID") {
+		return nil
+	}
+	return refusef("\"mysql\" leads root to %s:%d, which is not the main process of the unit %s", d.facts.Variables["hostname"],
+		d.facts.Port(), d.unit).WithHelp("remove host, port and socket from ~root/.my.cnf, and unset MYSQL_HOST: the drop-ins use that login too")
+}
+

@@ -1,0 +1,64 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+const (
+	// joinEvery is how often the leader is asked how far the server is.
+	joinEvery = 300 * time.Millisecond
+	// refusalTimeout is how long a refusal is retried. Most reasons pass, such as a status probe that is not there yet.
+	refusalTimeout = 20 * time.Second
+)
+
+// checkRootLogin sees that root can still log in. A clone has brought the master's accounts.
+func (d *database) checkRootLogin(ctx context.Context) error {
+	if _, err := d.mysql.Facts(ctx); err != nil {
+		return refusef("the server is in rotation, but root can no longer log in, so every stop would be a kill: %v", err).
+			WithHelp("root has the master's password now: write it into the section [client] of ~root/.my.cnf")
+	}
+	return nil
+}
+
+// join asks the leader to take the server in, until it is in its product.
+func (d *database) join(ctx context.Context) error {
+	c, err := client(pki.RoleGuard)
+	if err != nil {
+		return err
+	}
+	var refusedSince time.Time
+	for giveUp := time.Now().Add(d.Wait); retry.Sleep(ctx, joinEvery); {
+		now, err := c.EnrollServer(ctx, api.EnrollServerRequest{Port: d.facts.Port(), Empty: d.start == emptyServer})
+		refusal, refused := errors.AsType[*api.Error](err)
+		switch {
+		case api.IsRetryable(err):
+			now.Text = err.Error()
+		case refused && refusal.Code != api.Forbidden && refusal.Code != api.BadRequest:
+			if refusedSince = cmp.Or(refusedSince, time.Now()); time.Since(refusedSince) > refusalTimeout {
+				return err
+			}
+			now.Text = err.Error()
+		case err != nil:
+			return err
+		case now.State == api.Admitted:
+			d.outcome = append(d.outcome, now.Text+".")
+			return d.checkRootLogin(ctx)
+		case now.State == api.AdmissionBlocked:
+			return refusef("%s", now.Text).WithHelp("%s", now.Help)
+		default:
+			refusedSince = time.Time{}
+		}
+		if time.Now().After(giveUp) {
+			return api.Errorf(api.UnknownOutcome, "not finished after %s: %s", d.Wait, now.Text)
+		}
+		d.console.Waits(now.Text)
+	}
+	return ctx.Err()
+}

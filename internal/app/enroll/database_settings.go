@@ -1,0 +1,142 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/deploy"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/mysql/local"
+)
+
+const (
+	rpmOptionFile = "/etc/my.cnf"
+	rpmOptionDir  = "/etc/my.cnf.d"
+)
+
+// planUnits adds the steps that write the guard's settings and the drop-ins of mysqld's unit.
+func (d *database) planUnits(p *Plan) {
+	files := []file{d.unit.dropIn("failoverd", deploy.StopDropIn), d.unit.dropIn("failoverd-rewind", deploy.RewindDropIn)}
+	if dir := filepath.Clean(d.facts.Variables["datadir"]); dir != "/var/lib/mysql" {
+		files = append(files, guardUnit.dropIn("enroll", header+"[Service]\nExecStart=\nExecStart=failoverd guard --datadir "+unitWord(dir)+"\n"))
+	}
+	role := journal.DatabaseHost
+	if d.is(journal.DumpHost) {
+		role = journal.DumpHost
+	}
+	d.configure(p, role, file{etc("guard.env"), fmt.Sprintf("%sFAILOVERD_ENDPOINTS=%s\nFAILOVERD_CA=%s\nFAILOVERD_CERT=%s\nFAILOVERD_KEY=%s\n",
+		header, watchersFile, caFile, etc("guard.crt"), etc("guard.key")), public})
+	p.write(files...)
+	if main, err := os.ReadFile(rpmOptionFile); err == nil && filepath.Dir(d.optionFile) == rpmOptionDir &&
+		!strings.Contains("\n"+string(main), "\n!includedir "+rpmOptionDir) {
+		p.add("let "+rpmOptionFile+" include "+rpmOptionDir, func(context.Context) error { // Oracle's packages read no directory
+			file, err := os.OpenFile(rpmOptionFile, os.O_WRONLY|os.O_APPEND, 0)
+			if err != nil {
+				return err
+			}
+			_, err = file.WriteString("\n!includedir " + rpmOptionDir + "\n")
+			return errors.Join(err, file.Close())
+		})
+	}
+}
+
+// writeOptions writes the option file, and sees that mysqld will start with these settings.
+func (d *database) writeOptions(ctx context.Context, settings local.Settings) error {
+	const advice = "# deploy/my.cnf explains each setting. Put your own into another file.\n"
+	if err := (file{d.optionFile, header + advice + settings.Group(), public}).write(); err != nil {
+		return err
+	}
+	options, err := command(ctx, "my_print_defaults", "mysqld", "server")
+	if err != nil {
+		return err
+	}
+	if unread := settings.Unread(options); len(unread) > 0 {
+		return refusef("MySQL would start without %s", unread).WithHelp("my.cnf must include %s, and no later line may set these",
+			filepath.Dir(d.optionFile))
+	}
+	return nil
+}
+
+// planSettings adds the steps that give the server its settings, now and for the next start. A server in use is restarted only if it
+// must be.
+func (d *database) planSettings(p *Plan) error {
+	changes := d.settings.Changes(d.facts)
+	if d.unused() {
+		changes.Restart, changes.Later = append(changes.Restart, changes.Later...), nil
+	}
+	if len(changes.Restart) > 0 && d.start == chainMember && d.grant.Master == d.Name {
+		return refusef("%s is the master of %s, and needs a restart for %s", d.Name, d.product, changes.Restart).
+			WithHelp("hand over first: \"failoverd switchover %s\"", d.product)
+	}
+	if !d.facts.HasGTIDs() {
+		p.add("switch GTIDs on, while clients go on writing", func(ctx context.Context) error {
+			return d.mysql.EnableGTIDs(ctx, d.facts, d.console.Waits)
+		})
+	}
+	if len(changes.Online)+len(changes.Plugins)+len(changes.Persisted) > 0 {
+		what := slices.Concat(changes.Online, pluginsOf(changes))
+		p.add("set in the running MySQL: "+cmp.Or(what.String(), "no persisted "+strings.Join(changes.Persisted, ", ")),
+			func(ctx context.Context) error { return d.mysql.Apply(ctx, d.facts, changes) })
+	}
+	if len(changes.Restart) > 0 {
+		p.Restarts = true
+		first := d.settings
+		if d.start == firstServer { // no watcher would make it writable again
+			first = first.Writable()
+		}
+		p.add("restart MySQL, for "+changes.Restart.String(), func(ctx context.Context) error { return d.restart(ctx, first) })
+	}
+	p.add("write "+d.optionFile+", so that MySQL starts read-only with these settings", func(ctx context.Context) error {
+		if err := d.writeOptions(ctx, d.settings); err != nil {
+			return err
+		}
+		if err := d.unit.systemctl(ctx, "reload"); err != nil { // the drop-ins leave their marks for doctor
+			return err
+		}
+		return d.mysql.StartReadOnly(ctx)
+	})
+	if len(changes.Later) > 0 {
+		p.note("These settings take effect at MySQL's next start: %s.", changes.Later)
+	}
+	if d.facts.SemiSync() && !d.grant.Known {
+		p.note("From now on MySQL starts with semi-sync off. In mode auto failoverd switches it on.")
+	}
+	return nil
+}
+
+func pluginsOf(changes local.Changes) (settings local.Settings) {
+	for _, plugin := range changes.Plugins {
+		name, _, _ := strings.Cut(plugin, "=")
+		settings = append(settings, local.Setting{Name: "plugin", Value: name})
+	}
+	return settings
+}
+
+// restart starts MySQL anew with the settings, and sees that they have taken effect.
+func (d *database) restart(ctx context.Context, settings local.Settings) error {
+	if err := d.writeOptions(ctx, settings); err != nil {
+		return err
+	}
+	d.console.Waits("MySQL restarts")
+	if err := d.unit.systemctl(ctx, "restart"); err != nil {
+		return err
+	}
+	facts, err := d.mysql.Facts(ctx)
+	if err != nil {
+		return err
+	}
+	if left := settings.Changes(facts).Restart; len(left) > 0 {
+		return fmt.Errorf("MySQL still lacks %s: a later option file or its command line wins over %s", left, d.optionFile)
+	}
+	if d.start == firstServer && !facts.Writable() { // by a persisted value
+		return d.mysql.Open(ctx)
+	}
+	return nil
+}
+
