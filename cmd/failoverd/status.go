@@ -104,7 +104,8 @@ func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter,
 		return nil
 	}
 	if len(status.Products) == 0 {
-		c.println("no products yet: \"failoverd adopt HOST:PORT\" describes a running chain, \"failoverd apply\" adds it")
+		c.println("no products yet: one appears when its second server has enrolled, see \"failoverd token ls\"")
+		c.println("without tokens: \"failoverd adopt HOST:PORT\" describes a running chain, \"failoverd apply\" adds it")
 		return nil
 	}
 	t := table{}

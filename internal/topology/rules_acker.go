@@ -220,8 +220,12 @@ func commitsStalled(p *Assessment) (found, bool) {
 			}
 			others = append(others, fmt.Sprintf("%s is %s", s.Name, how))
 		}
-		return found{server: p.master.Name, why: fmt.Sprintf("no server can acknowledge, every write at %s waits for one: %s. %s",
-			p.master.Name, join(others), p.wayOut())}, true
+		waits := "waits for one"
+		if !p.masterFacts().Source.Enabled { // as while the candidate of a new product is cloned
+			waits = "would wait for one if semi-sync were on"
+		}
+		return found{server: p.master.Name, why: fmt.Sprintf("no server can acknowledge, every write at %s %s: %s. %s",
+			p.master.Name, waits, join(others), p.wayOut())}, true
 	}
 	if p.Stalled() < stallTimeout {
 		return found{}, false
