@@ -2,7 +2,7 @@
 # A host of any role, on Ubuntu (Debian's stable releases have no MySQL). On the first watcher, just before the machine starts:
 #   failoverd token create --role database --product shop
 # Every program on the machine can read user data. The token works once, so it is worthless when this has run. A token that was
-# not used stays valid for an hour: "failoverd token revoke" ends it sooner. To a store on S3 the machine's role gives access.
+# not used stays valid for an hour: "failoverd token revoke" ends it sooner.
 package_update: true
 packages: [curl, mysql-server]   # mysql-server for the roles database and dump
 

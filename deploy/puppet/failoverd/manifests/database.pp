@@ -60,6 +60,7 @@ class failoverd::database (
   if $guard {
     class { 'failoverd::guard':
       *       => $guard,
+      data    => $data,
       require => Class['failoverd::mysql'],
       before  => File["/etc/systemd/system/${unit}.service.d/failoverd-rewind.conf"],
     }
@@ -108,7 +109,7 @@ class failoverd::database (
       path        => $path,
       provider    => shell,
       refreshonly => true,
-      subscribe   => [File["${drop_ins}/failoverd.conf"], File["${drop_ins}/failoverd-rewind.conf"], File["${drop_ins}/failoverd-accounts.conf"]],
+      subscribe   => File[['failoverd', 'failoverd-rewind', 'failoverd-accounts'].map |String $file| { "${drop_ins}/${file}.conf" }],
     }
     # Only a new server is restarted. One of a chain may be the master: switch over, then restart it yourself.
     -> exec { "systemctl restart ${unit}":

@@ -8,7 +8,7 @@
 # @param backup_store  dump: the object store for backups.
 # @param proxy         web: where the proxy listens.
 # @param targets       web: files to keep up to date, such as { 'php' => '/etc/shop/db.php' }.
-# @param s3            The keys for S3, unless the machine's own role gives access.
+# @param s3            dump and web: keys for S3 of this host's own, for its backups or for reading the config.
 # @param packages      The packages of MySQL.
 # @param unit          MySQL's systemd unit.
 class failoverd::enroll (

@@ -19,9 +19,10 @@ failoverd_zone: ""
 
 # The object store for the published config. Setting it chooses this way.
 failoverd_store: ""
-# The keys for S3, from a vault. Empty: the machine's own role gives access.
-failoverd_aws_access_key_id: ""
-failoverd_aws_secret_access_key: ""
+# The watchers' keys for S3, from a vault. Only the first watcher is given them. Empty: the machines' own role gives access.
+failoverd_s3: {id: "", key: ""}
+# dump and web: keys of this host's own, for its backups or for reading the config. Empty: see docs/enroll.md.
+failoverd_host_s3: {id: "", key: ""}
 # All watchers, also those outside of this run: the hosts of the inventory that have this store and the part "watcher".
 failoverd_watchers: >-
   {{ groups.all | map('extract', hostvars) | selectattr('failoverd_store', 'defined') | selectattr('failoverd_parts', 'defined')
@@ -31,7 +32,7 @@ failoverd_watchers: >-
 failoverd_first_watcher: "{{ failoverd_watchers | first | default('') }}"
 # The address by which others reach the host. Empty: failoverd finds it.
 failoverd_address: ""
-# dump: the object store for backups. Empty: failoverd's default.
+# dump: the object store for backups. Empty: the watchers' store.
 failoverd_backup_store: ""
 # web: where the proxy listens (empty: failoverd's default), and files to keep up to date, such as {php: /etc/shop/db.php}.
 failoverd_proxy: ""

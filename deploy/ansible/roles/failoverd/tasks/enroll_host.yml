@@ -32,7 +32,7 @@
           {{ failoverd_with_keys + ['failoverd', 'enroll', '-']
           + (failoverd_host_flags + failoverd_host.lacks | map('extract', failoverd_part_flags) | flatten)
           | reject('match', '[^=]*=$') | list }}
-        stdin: "{{ failoverd_keys }}\n{{ (failoverd_token.stdout | from_json).token }}"
+        stdin: "{{ failoverd_host_s3.id }}\n{{ failoverd_host_s3.key }}\n{{ (failoverd_token.stdout | from_json).token }}"
       register: failoverd_enroll
       changed_when: true
       failed_when: false

@@ -20,7 +20,25 @@
       FAILOVERD_KEY=/etc/failoverd/guard.key
     dest: /etc/failoverd/guard.env
     mode: "0644"
-  notify: Restart guard
+  notify: [Reload MySQL, Restart guard]
+
+- name: Another data directory
+  when: failoverd_mysql_data != '/var/lib/mysql'
+  block:
+    - name: Directory of the guard's drop-in
+      ansible.builtin.file:
+        path: /etc/systemd/system/failoverd-guard.service.d
+        state: directory
+        mode: "0755"
+    - name: The guard knows the data directory
+      ansible.builtin.copy:
+        content: |
+          [Service]
+          ExecStart=
+          ExecStart=failoverd guard --datadir "{{ failoverd_mysql_data }}"
+        dest: /etc/systemd/system/failoverd-guard.service.d/datadir.conf
+        mode: "0644"
+      notify: [Reload systemd, Restart guard]
 
 - name: Guard runs
   ansible.builtin.systemd:

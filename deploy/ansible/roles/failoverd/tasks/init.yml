@@ -27,7 +27,7 @@
       {{ failoverd_with_keys + ['failoverd', 'init', '--store=' ~ failoverd_store, '--no-tokens']
       + (['--product=' ~ failoverd_product] if 'database' in failoverd_parts else [])
       + failoverd_host_flags | reject('match', '[^=]*=$') | list }}
-    stdin: "{{ failoverd_keys }}"
+    stdin: "{{ failoverd_s3.id }}\n{{ failoverd_s3.key }}"
   register: failoverd_init
   changed_when: true
   failed_when: false

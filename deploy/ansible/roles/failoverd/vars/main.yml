@@ -8,7 +8,6 @@ failoverd_with_keys:
   - -c
   - read -r id; read -r key; [ -z "$id" ] || export AWS_ACCESS_KEY_ID="$id" AWS_SECRET_ACCESS_KEY="$key"; exec "$@"
   - sh
-failoverd_keys: "{{ failoverd_aws_access_key_id }}\n{{ failoverd_aws_secret_access_key }}"
 
 # A flag that ends with "=" has no value, and is left out.
 failoverd_host_flags: ["--name={{ failoverd_name }}", "--address={{ failoverd_address }}", "--zone={{ failoverd_zone }}", --yes]
