@@ -18,6 +18,10 @@ const (
 	HandOverTimeout = 20 * time.Second
 	// maxHandOverPlans is enough for a new candidate, a switchover and a new acker, and ends a hand-over that goes in circles.
 	maxHandOverPlans = 5
+	// maxHandOverRetries is enough to outlast a receiver's attempt to connect to a host that is gone.
+	maxHandOverRetries = 2
+	// handOverRetryPause lets the controller begin to repair what a failed plan has left, such as a stopped receiver.
+	handOverRetryPause = 500 * time.Millisecond
 )
 
 // HandOver frees a server of its duties before mysqld stops: a master hands over by a switchover, and an acker is replaced.
@@ -49,6 +53,7 @@ type handOver struct {
 	product, server string
 	deadline        time.Time
 	done            []string
+	retries         int
 }
 
 func (h *handOver) left() time.Duration { return h.deadline.Sub(h.clock.Now()) }
@@ -111,9 +116,17 @@ func (h *handOver) next(ctx context.Context) error {
 		return h.unfinished(reply.Plan)
 	}
 	for _, e := range h.watcher.State().History {
-		if e.Plan == reply.Plan.ID && e.Result != "" && e.Result != journal.ResultDone {
-			return refusef("plan %d (%s) ended as: %s", e.Plan, planText(reply.Plan), e.Outcome)
+		if e.Plan != reply.Plan.ID || e.Result == "" || e.Result == journal.ResultDone {
+			continue
 		}
+		// A replica whose source has just shut down takes seconds to let go of it, so a plan may fail at first.
+		// A switchover gets no second try, because each one holds up the writes.
+		if h.retries < maxHandOverRetries && !reply.Plan.Kind.Promotes() && h.left() > handOverRetryPause {
+			h.retries++
+			h.pollUntil(ctx, handOverRetryPause, func() bool { return false })
+			return nil
+		}
+		return refusef("plan %d (%s) ended as: %s", e.Plan, planText(reply.Plan), e.Outcome)
 	}
 	h.done = append(h.done, fmt.Sprintf("plan %d (%s: %s)", reply.Plan.ID, planText(reply.Plan), reply.Plan.Why))
 	return nil

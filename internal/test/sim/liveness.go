@@ -56,6 +56,7 @@ func (w *World) breakForEver(sc *scenario) {
 		doomed[s] = how
 	}
 	w.mended, w.oracle.harmless = true, w.oracle.harmless && len(doomed) == 0
+	w.oracle.handsOver = w.oracle.handsOver && len(doomed) == 0
 	w.cut, w.ambushes, w.kept = [nodes]uint32{}, nil, nil
 	for _, s := range w.servers {
 		how, is := doomed[s]

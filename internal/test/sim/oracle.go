@@ -30,6 +30,8 @@ type oracle struct {
 	lowered     int    // how often the master was told to wait for fewer
 	// harmless says that nothing in the run is a reason to promote.
 	harmless bool
+	// handsOver says that nothing in the run is a reason to stop without a hand-over.
+	handsOver bool
 }
 
 func (w *World) product() *journal.Product { return w.raft.state.Products[Product] }

@@ -127,7 +127,7 @@ func (w *World) checkFailover(plan *promote.Plan) {
 		return
 	}
 	o := &w.oracle
-	if o.harmless {
+	if o.harmless || o.handsOver {
 		w.fail("failover at a harmless fault: %s", plan.Why)
 	}
 	hold := w.product().Chain.Policy.HoldDown.Std()

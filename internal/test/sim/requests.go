@@ -68,11 +68,6 @@ type waiter struct {
 	ticket  int
 }
 
-func newService(x *simWatcher) *requests.Service {
-	b := &backend{x: x}
-	return requests.New(b, requests.Config{Clock: b, KeepLog: b.keepLog})
-}
-
 func (b *backend) State() *journal.State {
 	p, _ := b.x.Product(Product)
 	state := *b.x.state
@@ -123,8 +118,8 @@ func (b *backend) keepLog(ctx context.Context, _ string, _ uint64, s topology.Se
 
 func (b *backend) Now() time.Time { return b.x.Now() }
 
-// Await first wakes those whose channels were closed: whoever closes one for another process waits next.
-func (b *backend) Await(ctx context.Context, timeout time.Duration, until requests.Condition) bool {
+// wakeWaiters wakes those whose channels were closed.
+func (b *backend) wakeWaiters() {
 	b.waiters = slices.DeleteFunc(b.waiters, func(other waiter) bool {
 		select {
 		case <-other.changed:
@@ -134,6 +129,11 @@ func (b *backend) Await(ctx context.Context, timeout time.Duration, until reques
 			return other.p.waits != other.ticket
 		}
 	})
+}
+
+// Await first wakes the waiters: whoever closes a channel for another process waits next.
+func (b *backend) Await(ctx context.Context, timeout time.Duration, until requests.Condition) bool {
+	b.wakeWaiters()
 	w, p := b.x.w, b.x.w.running
 	for deadline := w.now + timeout; ; {
 		holds, changed := until()

@@ -88,19 +88,24 @@ func (s *server) reportRestart(report api.RestartReport) {
 	})
 }
 
+// restartByGuard is "systemctl try-restart". systemd merges that with a restart that is still stopping the server.
 func (s *server) restartByGuard() {
 	w := s.w
+	if s.restarting {
+		return
+	}
 	if s.restarted {
 		w.fail("%s is restarted twice by one rolling restart", s.info.Name)
 	}
-	s.restarted = true
+	s.restarted, s.restarting = true, true
 	w.stats.Restarts++
-	s.shutdown()
-	w.linksChanged()
-	w.after(w.between(100*time.Millisecond, 2*time.Second), func() {
-		if !s.gone {
-			s.start()
-		}
+	s.stopUnit(func() {
+		s.restarting = false
+		w.after(w.between(100*time.Millisecond, 2*time.Second), func() {
+			if !s.gone {
+				s.start()
+			}
+		})
 	})
 }
 

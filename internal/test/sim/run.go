@@ -36,7 +36,7 @@ func Run(seed uint64, opts Options) Result {
 	w.setUpLoad(seed)
 	w.build()
 	w.setUpRewind(seed)
-	sc := w.scenario()
+	sc := w.scenario(seed)
 	w.say("seed %d, %s: %s", seed, w.policyName, sc.name)
 	sc.name += " / " + w.policyName
 	defer w.stop()

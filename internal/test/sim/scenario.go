@@ -15,7 +15,7 @@ type scenario struct {
 }
 
 // scenario draws one to four faults, or takes those that the options name.
-func (w *World) scenario() *scenario {
+func (w *World) scenario(seed uint64) *scenario {
 	sc := &scenario{harmless: true}
 	if w.opts.Scenario != "" {
 		for _, name := range strings.Split(w.opts.Scenario, " + ") {
@@ -25,6 +25,7 @@ func (w *World) scenario() *scenario {
 		for range 1 + w.rng.IntN(4) {
 			sc.faults = append(sc.faults, faults[w.rng.IntN(len(faults))])
 		}
+		w.drawStop(seed, sc.faults)
 	}
 	var names []string
 	for _, f := range sc.faults {
@@ -42,7 +43,7 @@ func (w *World) scenario() *scenario {
 }
 
 func faultNamed(name string) fault {
-	for _, f := range slices.Concat(faults, unmended, chores) {
+	for _, f := range slices.Concat(faults, unmended, chores, stops) {
 		if f.name == name {
 			return f
 		}

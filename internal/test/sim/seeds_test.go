@@ -77,10 +77,10 @@ func TestSeeds(t *testing.T) {
 	}
 	wg.Wait()
 	t.Logf("%d seeds in %s: %.0f a second; %s simulated, %d events, %d acknowledged writes, %d plans, %d promotions, %d elections, "+
-		"%d rewinds, %d throttles, %d relaxed drains, %d worlds (%d %%) lost servers twice or more, %d wait for somebody",
+		"%d rewinds, %d hand-overs, %d throttles, %d relaxed drains, %d worlds (%d %%) lost servers twice or more, %d wait for somebody",
 		played, time.Since(start).Round(time.Millisecond), float64(played)/time.Since(start).Seconds(),
 		total.Simulated.Round(time.Second), total.Events, total.Acked, total.Plans, total.Promotions, total.Elections, total.Rewinds,
-		total.Throttles, total.Relaxed, total.Twice, 100*total.Twice/max(1, played), total.Waits)
+		total.HandOvers, total.Throttles, total.Relaxed, total.Twice, 100*total.Twice/max(1, played), total.Waits)
 }
 
 func (s *Stats) add(o Stats) {
@@ -94,6 +94,7 @@ func (s *Stats) add(o Stats) {
 	s.Waits += o.Waits
 	s.Rewinds += o.Rewinds
 	s.Kills += o.Kills
+	s.HandOvers += o.HandOvers
 	s.Restarts += o.Restarts
 	s.Throttles += o.Throttles
 	s.Relaxed += o.Relaxed

@@ -10,7 +10,7 @@ import (
 // server is a fake MySQL server: what failoverd can see and change of one, with
 // the behaviour that was measured on real ones.
 type server struct {
-	restarted bool // by its guard
+	restarted, restarting bool // by its guard
 
 	w    *World
 	id   int

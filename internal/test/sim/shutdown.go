@@ -23,6 +23,10 @@ func (s *server) shutdown() {
 func cleanShutdown(w *World) func() {
 	s := w.masterNow()
 	mend := w.cutPairs(s.node(), w.otherServers(s), 0)
-	w.breakAfter(w.between(500*time.Millisecond, 5*time.Second), s.shutdown)
+	stop := s.shutdown
+	if w.announces {
+		stop = func() { s.restartUnit(false) }
+	}
+	w.breakAfter(w.between(500*time.Millisecond, 5*time.Second), stop)
 	return func() { mend(); w.after(w.between(0, 3*time.Second), s.start) }
 }

@@ -45,6 +45,7 @@ type simWatcher struct {
 	proc       *proc
 	calls      []*proc // requests that it is answering
 	service    *requests.Service
+	backend    *backend
 	controller *watcher.Controller
 	ticket     int
 	ticking    *term
@@ -88,7 +89,8 @@ func (x *simWatcher) start() {
 	}
 	x.alive, x.paused = true, false
 	x.life++
-	x.service = newService(x)
+	x.backend = &backend{x: x}
+	x.service = requests.New(x.backend, requests.Config{Clock: x.backend, KeepLog: x.backend.keepLog})
 	x.backlog, x.lacks = nil, topology.Backlogs{}
 	x.heard, x.asking = [3]heard{}, [3]bool{}
 	x.told, x.answers = &views.Told{}, [3]views.Answer{}

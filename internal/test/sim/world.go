@@ -56,6 +56,7 @@ type World struct {
 	lull        int           // how many of them want clients to write little
 	leapt       time.Duration // by the clocks on the wall, see leap
 	alone       bool          // there is only one fault
+	announces   bool          // a clean shutdown goes through the unit, see drawStop
 
 	hash    uint64
 	text    *strings.Builder // the trace, when it is wanted
@@ -108,6 +109,8 @@ type Stats struct {
 	Kills, Restores int
 	// Restarts counts the servers that a guard restarted.
 	Restarts int
+	// HandOvers counts the servers that were freed of a duty before their stop.
+	HandOvers int
 	// Throttles counts how often commits began to be delayed, Relaxed how often a drain went without syncs.
 	Throttles, Relaxed int
 	// Waits counts the runs that end waiting for a server.
