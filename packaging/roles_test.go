@@ -67,6 +67,7 @@ FAILOVERD_ENDPOINTS=w1:7480,w2:7480
 3
 server_id = 5
 report_host = db5.example.net
+bind_address = *
 super_read_only = ON
 bind_address = *
 failoverd-accounts.conf
