@@ -28,7 +28,7 @@ const usage = `usage, as root and inside the repository:
   byhand heal
   byhand journals DIR      save the hosts' logs
   byhand down
-"up" gives COMMAND the variables of "on", and SHARE: the directory that the hosts have as /mnt.`
+"up" gives COMMAND the variables of "on", and SHARE: the directory that the hosts have as /mnt`
 
 // socket is where "up" takes the other commands. Only root can reach it.
 const socket = "/run/failoverd-hosts.socket"
