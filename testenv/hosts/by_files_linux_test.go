@@ -15,7 +15,7 @@ func packageInstall(t *trial) {
 		assert.Empty(t, t.run(h, "systemd-analyze verify --man=false "+unit+".service 2>&1 | grep failoverd || true"))
 	}
 	t.restartsMySQL(func() { t.run(h, "apt reinstall -y mysql-server") }, h)
-	assert.Equal(t, "0\tOFF", t.sql(h, "SELECT @@read_only, @@gtid_mode"), "the package alone leaves MySQL as it is")
+	assert.Equal(t, "0\t127.0.0.1", t.sql(h, "SELECT @@read_only, @@bind_address"), "the package alone leaves MySQL as it is")
 }
 
 // The keys are copied as they were made, closed to the unit's user, and nobody gives --bootstrap.
