@@ -95,7 +95,8 @@ func restoreAfterDumpRebuild(t *trial) {
 	t.awaitClone(t.desk(), cloned)
 	t.awaitHealthy()
 	moment := time.Now()
-	t.knownFailure("no snapshot follows a rebuild of the dump slave, so a restore fails until the next one", "lacks",
+	t.knownFailure("no snapshot follows a rebuild of the dump slave, so a restore fails until the next one",
+		"does not reach that point|lacks \\d+ acknowledged rows",
 		within(t.Context(), 30*time.Second, func() error { return t.restoreHasAllUntil(moment, "") }))
 	t.snapshotNow()
 }
