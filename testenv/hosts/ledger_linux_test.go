@@ -61,7 +61,9 @@ func startLedger(site *Site, addr string) *ledger {
 func (l *ledger) writeTo(addr string) {
 	config := mysql.NewConfig()
 	config.User, config.Passwd, config.Net, config.Addr, config.Logger = "shop", "shop-secret", "tcp", addr, &mysql.NopLogger{}
-	config.DialFunc = func(ctx context.Context, _, addr string) (net.Conn, error) { return l.site.Subnet.Dial(ctx, "db4", addr) }
+	config.DialFunc = func(ctx context.Context, _, addr string) (net.Conn, error) {
+		return l.site.Subnet.Dial(ctx, "db4", addr)
+	}
 	connector, err := mysql.NewConnector(config)
 	if err != nil {
 		panic(err)
