@@ -105,4 +105,3 @@ func (d *database) checkLogins(ctx context.Context) error {
 	}
 	return nil
 }
-

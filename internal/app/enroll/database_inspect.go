@@ -58,4 +58,3 @@ func (d *database) checkSameServer(ctx context.Context) error {
 	return refusef("\"mysql\" leads root to %s:%d, which is not the main process of the unit %s", d.facts.Variables["hostname"],
 		d.facts.Port(), d.unit).WithHelp("remove host, port and socket from ~root/.my.cnf, and unset MYSQL_HOST: the drop-ins use that login too")
 }
-

@@ -139,4 +139,3 @@ func (d *database) restart(ctx context.Context, settings local.Settings) error {
 	}
 	return nil
 }
-
