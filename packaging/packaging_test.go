@@ -120,7 +120,7 @@ func holds(t *testing.T, files []string, more ...string) {
 		path = strings.TrimSpace(path)
 		name := strings.TrimPrefix(path, "../deploy/")
 		switch {
-		case strings.HasSuffix(name, "_test.go"), strings.Contains(name, "testdata/"), strings.HasSuffix(name, ".sysusers.conf"):
+		case strings.HasSuffix(name, ".go"), strings.Contains(name, "testdata/"), strings.HasSuffix(name, ".sysusers.conf"):
 		case strings.HasSuffix(name, ".timer"):
 			want = append(want, "/usr/lib/systemd/system/"+name)
 		case strings.HasSuffix(name, ".service"):
@@ -137,7 +137,7 @@ func holds(t *testing.T, files []string, more ...string) {
 	assert.Subset(t, files, want)
 	assert.Greater(t, len(want), 20)
 	for _, file := range files {
-		assert.NotRegexp(t, `^/etc/failoverd/.*\.yaml$|_test\.go$`, file)
+		assert.NotRegexp(t, `^/etc/failoverd/.*\.yaml$|\.go$`, file)
 	}
 }
 
