@@ -18,6 +18,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -190,11 +192,27 @@ func TestACleanStopAcknowledgesNothingThatWaits(t *testing.T) {
 				var offline bool
 				require.NoError(t, master.DB().QueryRowContext(ctx, "SELECT @@GLOBAL.offline_mode").Scan(&offline))
 				assert.Equal(t, c.dropIn, offline, "its replicas notice the stop at once")
+				if c.dropIn {
+					assertStaysReadOnly(ctx, t, master)
+				}
 				require.NoError(t, syscall.Kill(master.PID(), syscall.SIGTERM))
 			}
 			assert.Equal(t, c.acknowledged, writing.acknowledged())
 		})
 	}
+}
+
+// assertStaysReadOnly has a watcher try to make the server writable between the drop-in and SIGTERM.
+func assertStaysReadOnly(ctx context.Context, t *testing.T, s *testenv.Server) {
+	t.Helper()
+	account := conn.Account{User: testenv.Accounts.Control.User, Password: testenv.Accounts.Control.Password}
+	watcher, err := mysql.Open(mysql.Config{Addr: s.Addr(), Account: account})
+	require.NoError(t, err)
+	defer watcher.Close()
+	assert.ErrorContains(t, watcher.SetSuperReadOnly(ctx, false), "is being stopped")
+	var readOnly bool
+	require.NoError(t, s.DB().QueryRowContext(ctx, "SELECT @@GLOBAL.super_read_only").Scan(&readOnly))
+	assert.True(t, readOnly)
 }
 
 type writers struct {

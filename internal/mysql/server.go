@@ -237,11 +237,13 @@ func (s *Server) SetSuperReadOnly(ctx context.Context, on bool) error {
 		if _, err := cn.ExecContext(ctx, openSQL, until, until); err != nil {
 			return err
 		}
-		var closed bool
-		if err := cn.QueryRowContext(ctx, closedSQL).Scan(&closed); err != nil {
+		var closed, stopping bool
+		switch err := cn.QueryRowContext(ctx, openedSQL).Scan(&closed, &stopping); {
+		case err != nil:
 			return err
-		}
-		if closed {
+		case stopping:
+			return errors.New("the server is being stopped")
+		case closed:
 			return errors.New("the server received the statement too late and stayed read-only")
 		}
 		return nil

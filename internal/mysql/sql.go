@@ -298,12 +298,18 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
 
 	// openSQL opens the server for writes unless it is later than openUntilSQL said:
 	// a server that was frozen with this statement unread in its socket must not
-	// open when it thaws. 5.7. Privilege: SYSTEM_VARIABLES_ADMIN.
-	openSQL = `SET GLOBAL super_read_only = IF(NOW(6) < ?, 0, @@GLOBAL.super_read_only),
- GLOBAL read_only = IF(NOW(6) < ?, 0, @@GLOBAL.read_only)`
+	// open when it thaws. Nor does a server that is about to get SIGTERM. deploy/mysqld-stop.conf knows the statement by
+	// its beginning. 8.0.26. Privilege: SYSTEM_VARIABLES_ADMIN.
+	openSQL = `SET GLOBAL super_read_only = IF(NOW(6) < ? AND NOT ` + stopping + `, 0, @@GLOBAL.super_read_only),
+ GLOBAL read_only = IF(NOW(6) < ? AND NOT ` + stopping + `, 0, @@GLOBAL.read_only)`
+
+	// stopping is true once deploy/mysqld-stop.conf has left its mark.
+	stopping = `(LOCATE('/* failoverd: stopping */', COALESCE(@@GLOBAL.init_replica, '')) = 1)`
 
 	// closedSQL tells whether the server is still closed. 5.7.
 	closedSQL = `SELECT @@GLOBAL.super_read_only OR @@GLOBAL.read_only`
+	// openedSQL tells whether openSQL took effect, and whether the server is being stopped. 8.0.26.
+	openedSQL = closedSQL + `, ` + stopping
 
 	// Offline mode ends every session without CONNECTION_ADMIN, dump threads
 	// included. 5.7. Privilege: SYSTEM_VARIABLES_ADMIN and CONNECTION_ADMIN.

@@ -216,7 +216,7 @@ func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	plan.After, plan.Epoch = &after, after.Epoch
 	var before []Step
 	if adopt && plan.Kind == Switchover && len(plan.Steps) > 0 {
-		before = doWithout(p, arm)
+		before = doWithout(p, arm, plan.Target)
 	}
 	if adopt {
 		before = append(before, Step{Goal: Following, Server: arm, Source: plan.Target, Lenient: true})
@@ -264,12 +264,16 @@ func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	return plan
 }
 
-// doWithout has the master wait for fewer acknowledgements, if its commits would wait once this acker has moved to the next master.
-func doWithout(p *topology.Assessment, acker string) []Step {
+// doWithout keeps the master's commits going once this acker has moved to the next master: the master waits for fewer
+// acknowledgements, or the target acknowledges if no other server does.
+func doWithout(p *topology.Assessment, acker, target string) []Step {
 	chain := p.Chain
 	left := len(p.Counted(topology.AckerChange{Drop: []string{acker}}.Set(chain.Ackers), nil))
-	if left == 0 || left >= chain.AcksAtMaster() {
+	switch {
+	case left >= chain.AcksAtMaster():
 		return nil
+	case left == 0:
+		return reform(p, topology.AckerChange{Grow: []string{target}, Acks: 1})
 	}
 	return []Step{{Goal: Ackers, Others: chain.Ackers, Need: left}, {Goal: Acks, Server: chain.Master(), Need: left}}
 }

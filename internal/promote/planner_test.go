@@ -143,6 +143,18 @@ func TestForSwitchover(t *testing.T) {
 	wellFormed(t, c, plan)
 }
 
+func TestASwitchoverArmsTheTargetBeforeItMovesTheOnlyAcker(t *testing.T) {
+	c := cases(t)["healthy/all-well"]
+	c.Chain.Ackers = []string{"c"}
+	candidate, _ := c.Digest().Facts("b")
+	slave, _ := c.Digest().Facts("c")
+	candidate.ReplicaSemiSync, slave.ReplicaSemiSync, slave.Link.SourceAddr = false, true, candidate.Link.SourceAddr
+	plan, err := ForSwitchover(c, "", "ann", "new kernel")
+	require.NoError(t, err)
+	golden(t, "operator/switchover-with-the-slave-as-only-acker", asText(plan))
+	wellFormed(t, c, plan)
+}
+
 // TestAnHeirTakesItsOwnGTIDsOutOfUse when it has not received that the dead master did.
 func TestAnHeirTakesItsOwnGTIDsOutOfUse(t *testing.T) {
 	c := cases(t)["master-dead/refused-and-lost-by-its-replicas"]

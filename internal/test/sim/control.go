@@ -315,6 +315,10 @@ func (c *control) SetSuperReadOnly(ctx context.Context, on bool) error {
 			r.reply(errors.New("the server read the order too late and stayed closed"))
 			return
 		}
+		if c.s.stopping {
+			r.reply(errors.New("the server is being stopped"))
+			return
+		}
 		c.w.note("open", c.s.id, c.owner, 0)
 		c.w.effect(c, "open")
 		c.s.setClosed(false, r)

@@ -308,7 +308,7 @@ func (w *World) mustWait() string {
 		return in(s) && (s.Seat == topology.Candidate || s.Seat == topology.Slave) && w.canBeFed(w.byName(s.Name))
 	}):
 		return "what the heirs lack is in no binary log any more"
-	case !master.certain && w.oracle.promotedAt > 0 && w.now-w.oracle.promotedAt < chain.Policy.HoldDown.Std():
+	case !master.certain && w.oracle.failedOver && w.now-w.oracle.promotedAt < chain.Policy.HoldDown.Std():
 		return "the last failover was a moment ago"
 	case w.skewed && !master.certain:
 		return "by the leader's clock the last failover may have been a moment ago"

@@ -21,7 +21,8 @@ type oracle struct {
 	hands     bool          // a person opened a server
 	changes   int           // of plans, in the journal
 	changedAt time.Duration // of the latest
-	// promotedAt is when the latest promotion was recorded, 0 unless that was a failover.
+	// failedOver says that the latest promotion was a failover. promotedAt is when, which is below 0 after a leap.
+	failedOver  bool
 	promotedAt  time.Duration
 	epoch       uint64
 	vain        uint64 // the latest plan that nothing can come of
@@ -144,11 +145,11 @@ func (w *World) committed(c journal.Command, err error) {
 	}
 	if p := w.product(); p.Chain.Epoch > w.oracle.epoch {
 		w.oracle.epoch = p.Chain.Epoch
-		w.oracle.promotedAt = 0
-		if p.Chain.Last != nil && p.Chain.Last.Kind == string(promote.Failover) {
+		w.oracle.failedOver, w.oracle.promotedAt = p.Chain.Last != nil && p.Chain.Last.Kind == string(promote.Failover), 0
+		if w.oracle.failedOver {
 			w.oracle.promotedAt = w.now
 			if ago := w.wallClock().Sub(p.Chain.Last.At); ago > time.Minute && !w.skewed { // hours passed before this was recorded
-				w.oracle.promotedAt = max(0, w.now-ago)
+				w.oracle.promotedAt = w.now - ago
 			}
 		}
 	}

@@ -131,7 +131,7 @@ func (w *World) checkFailover(plan *promote.Plan) {
 		w.fail("failover at a harmless fault: %s", plan.Why)
 	}
 	hold := w.product().Chain.Policy.HoldDown.Std()
-	if o.promotedAt > 0 && w.now-o.promotedAt < hold && plan.Rule == topology.RuleMasterSilent && !w.skewed {
+	if o.failedOver && w.now-o.promotedAt < hold && plan.Rule == topology.RuleMasterSilent && !w.skewed {
 		w.fail("a silent master was given up %s after the last failover: %s", (w.now - o.promotedAt).Round(time.Millisecond), plan.Why)
 	}
 }

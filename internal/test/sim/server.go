@@ -55,6 +55,7 @@ type server struct {
 	waiting  []commit // the last of binlog
 
 	closed      bool // super_read_only
+	stopping    bool // the drop-in has marked this process
 	offline     bool
 	sourceSync  bool            // rpl_semi_sync_source_enabled
 	acks        int             // rpl_semi_sync_source_wait_for_replica_count
@@ -220,7 +221,7 @@ func (s *server) boots() {
 	s.w.note("start", s.id, 0, 0)
 	s.w.starts++
 	s.w.disturb()
-	s.alive, s.frozen, s.gone, s.byHand, s.unchecked = true, false, false, false, false
+	s.alive, s.frozen, s.gone, s.byHand, s.unchecked, s.stopping = true, false, false, false, false, false
 	s.boot++
 	s.closed, s.offline, s.sourceSync, s.replicaSync, s.acks = !s.bootsOpen, false, false, false, 1
 	s.startedAt, s.commitDelay, s.relaxed, s.unflushed = s.w.wall(), topology.CommitDelay{}, false, false

@@ -2,17 +2,21 @@ package sim
 
 import "time"
 
-// shutdown is SIGTERM. MySQL ends the replicas' connections, and switches semi-sync off when too few ackers are left:
-// the waiting commits are released, and clients that are still connected get OK. The drop-in that operators install
-// disconnects the clients first.
+// shutdown is a stop through the drop-in in one moment: the clients are disconnected before SIGTERM. stopUnit has its steps.
 func (s *server) shutdown() {
+	if s.up() && s.w.opts.Break != BreakShutdown {
+		s.setOffline(true)
+	}
+	s.terminate()
+}
+
+// terminate is SIGTERM. MySQL ends the replicas' connections, and switches semi-sync off when too few ackers are left:
+// the waiting commits are released, and clients that are still connected get OK.
+func (s *server) terminate() {
 	if !s.up() {
 		return
 	}
 	s.w.note("shutdown", s.id, 0, 0)
-	if s.w.opts.Break != BreakShutdown {
-		s.setOffline(true)
-	}
 	if s.sourceSync {
 		s.setSourceSync(0)
 	}

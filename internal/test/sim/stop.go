@@ -114,10 +114,11 @@ func (s *server) stopUnit(stopped func()) {
 				return
 			}
 			wasOpen := !s.closed
+			s.stopping = true
 			s.close()
 			s.setOffline(wasOpen && s.sourceSync)
 			step(w.between(time.Millisecond, 100*time.Millisecond), func() {
-				if s.shutdown(); s.alive {
+				if s.terminate(); s.alive {
 					s.kill(false)
 				}
 				stopped()

@@ -50,7 +50,7 @@ func (t *story) leap(d time.Duration) {
 			l.kick()
 		}
 	}
-	w.oracle.promotedAt = max(0, w.oracle.promotedAt-d)
+	w.oracle.promotedAt -= d
 }
 
 // adapt gives the chain the time that it needs to get used to a loss.
