@@ -3,39 +3,12 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/failoverd/failoverd/internal/api/console"
-	"github.com/failoverd/failoverd/internal/app"
-	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/load"
-	"github.com/failoverd/failoverd/internal/mysql/scratch"
-	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/internal/topology"
 )
-
-// restoreFlags holds the flags of a restore, and the values that are parsed from them.
-type restoreFlags struct {
-	from               repositoryFlags
-	id, toTime, toGTID string
-	into, dir, mysqld  string
-	user, password, ca string
-	tables             []string
-	workers            int
-	diverged           bool
-	until              time.Time
-	gtids              topology.GTIDSet
-	only               []snapshot.TableID
-	output             format
-	member             bool // the server is one of a chain, whose watchers take it in
-}
 
 func (c *cli) restoreCommand() *cobra.Command {
 	var r restoreFlags
@@ -90,78 +63,6 @@ snapshot. With --table only these tables are restored, and the server may hold o
 	return cmd
 }
 
-// accountFlags adds the flags for a restore into a running server.
-func (r *restoreFlags) accountFlags(cmd *cobra.Command) {
-	f := cmd.Flags()
-	f.StringVar(&r.user, "user", "root", "the account on the server to restore into, which needs all privileges")
-	f.StringVar(&r.password, "password-file", "", "the `file` with its password (FAILOVERD_RESTORE_PASSWORD)")
-	f.StringVar(&r.ca, "mysql-ca", "", "the CA's certificate `file`, for TLS to that server")
-	f.IntVar(&r.workers, "workers", 4, "sessions that load rows in parallel")
-}
-
-// parse reads what was typed.
-func (r *restoreFlags) parse() (err error) {
-	if r.into != "" {
-		if _, _, err := net.SplitHostPort(r.into); err != nil {
-			return fmt.Errorf("--into %q is not host:port", r.into)
-		}
-	}
-	if r.toTime != "" {
-		if r.until, err = moment(r.toTime, time.Now()); err != nil {
-			return err
-		}
-	}
-	if r.toGTID != "" {
-		if r.gtids, err = topology.ParseGTIDSet(r.toGTID); err != nil {
-			return fmt.Errorf("--to-gtid: %w", err)
-		}
-		if r.gtids.Empty() {
-			return errors.New("--to-gtid is empty")
-		}
-	}
-	for _, text := range r.tables {
-		database, name, ok := strings.Cut(text, ".")
-		if !ok || database == "" || name == "" {
-			return fmt.Errorf("--table %q is not database.table", text)
-		}
-		r.only = append(r.only, snapshot.TableID{Database: database, Name: name})
-	}
-	if len(r.only) > 0 && (r.toTime != "" || r.toGTID != "") {
-		return errors.New("--table cannot be used with --to-time or --to-gtid: single tables are restored as a snapshot has them")
-	}
-	return nil
-}
-
-// moment reads a time: RFC 3339, or a time of the present day in UTC. A date without a time zone is refused.
-func moment(text string, now time.Time) (time.Time, error) {
-	if at, err := time.Parse(time.RFC3339Nano, text); err == nil {
-		return at, nil
-	}
-	for _, form := range []string{"2006-01-02 15:04:05Z", "2006-01-02T15:04:05.999Z"} {
-		if at, err := time.Parse(form, text); err == nil {
-			return at, nil
-		}
-	}
-	for _, form := range []string{"15:04:05.999", "15:04"} {
-		if at, err := time.Parse(form, text); err == nil {
-			day := now.UTC().Truncate(24 * time.Hour)
-			return day.Add(time.Duration(at.Hour())*time.Hour + time.Duration(at.Minute())*time.Minute + time.Duration(at.Second())*time.Second +
-				time.Duration(at.Nanosecond())), nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("--to-time %q is not a time such as 2026-11-28T19:04:59Z, or 19:04:59 for today in UTC", text)
-}
-
-// restoreOutput is what a restore prints with -o json or -o yaml.
-type restoreOutput struct {
-	Snapshot string    `json:"snapshot"`
-	Store    string    `json:"store"`
-	Point    time.Time `json:"point"`
-	restore.Result
-	Ms     int64  `json:"ms"`
-	Server string `json:"server"` // host:port, or the directory
-}
-
 // restoreBackup chooses a backup, restores it and prints the result. After an error, done names the snapshot if one was
 // found.
 func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags) (done restoreOutput, err error) {
@@ -197,122 +98,4 @@ func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags)
 	}
 	done.Ms = time.Since(began).Milliseconds()
 	return done, c.printRestored(done, choice.History, r)
-}
-
-// wanted returns the snapshot and the point in time that the flags ask for.
-func (r restoreFlags) wanted() restore.Wanted {
-	return restore.Wanted{Snapshot: r.id, ToTime: r.until, ToGTIDs: r.gtids, IncludeDiverged: r.diverged,
-		SnapshotOnly: len(r.only) > 0 || r.id != "" && r.toTime == "" && r.toGTID == ""}
-}
-
-// noChoice turns an error of restore.Choose into an exit code and a hint.
-func (c *cli) noChoice(err error, product string, m snapshot.Manifest, r restoreFlags) error {
-	var gone *restore.GoneError
-	switch {
-	case errors.Is(err, restore.ErrDiverged):
-		hint := "--include-diverged restores it all the same; without --snapshot the newest good one is taken"
-		if r.member {
-			hint = "--snapshot newest takes the newest good one: the chain would refuse the extra transactions of this one"
-		}
-		return &exitError{code: exitRefused, message: fmt.Sprintf("snapshot %s holds transactions that no surviving server has: %s",
-			m.ID, m.Diverged), hint: hint}
-	case errors.As(err, &gone):
-		hint := "drop its databases, failoverd_restore last, and give the same command again"
-		if r.dir != "" {
-			hint = "remove the directory, and give the same command again"
-		}
-		return &exitError{code: exitRefused, message: fmt.Sprintf("%s holds an unfinished restore of snapshot %s, which no store has any more",
-			r.into+r.dir, gone.ID), hint: hint}
-	case m.ID != "" && (errors.Is(err, binlog.ErrHistory) || errors.Is(err, snapshot.ErrDamaged)):
-		return &exitError{code: exitRefused, message: err.Error(), cause: err,
-			hint: fmt.Sprintf("nothing was started. \"failoverd backup restore %s --snapshot %s …\" restores what was there at %s, "+
-				"and nothing after it", product, m.ID, at(m.Point))}
-	}
-	return c.notFound(err, product)
-}
-
-// unfinished returns the snapshot of an interrupted restore in the server of --into or --new, or "".
-func (c *cli) unfinished(ctx context.Context, r restoreFlags) (id string, err error) {
-	if r.dir != "" {
-		return scratch.Unfinished(r.dir)
-	}
-	cfg, err := c.intoConfig(r)
-	if err != nil {
-		return "", err
-	}
-	return load.Unfinished(ctx, cfg)
-}
-
-// sayPlan says what will be done, before it is.
-func (c *cli) sayPlan(choice restore.Choice) {
-	m, h := choice.Manifest, choice.History
-	c.printf("snapshot %s from store %s: %s rows, %s, as of %s\n", c.paint(console.Bold, m.ID), choice.From.Name, groupText(m.Totals.Rows),
-		console.Size(m.Totals.Bytes), at(m.Point))
-	for _, w := range m.Warnings { // before hours of loading, and again at the end
-		c.say("  note: ", "of the snapshot: "+w)
-	}
-	if h == nil {
-		return
-	}
-	if h.GTIDs.Empty() {
-		c.println("no later changes are needed")
-	} else {
-		c.printf("then %s, %s of binary log, the last committed at %s\n", several(int(h.GTIDs.Count()), "transaction"),
-			console.Size(h.Bytes), at(h.Last))
-	}
-	if !h.LeftOut.Empty() {
-		c.sayf(c.paint(console.Warn, "left out")+": ", "%s did not survive a promotion; --include-diverged takes them", h.LeftOut)
-	}
-}
-
-// intoConfig is the server of --into, and the account for it.
-func (c *cli) intoConfig(r restoreFlags) (mysql.Config, error) {
-	cfg := mysql.Config{Addr: r.into, Account: mysql.Account{User: r.user, Password: c.env("FAILOVERD_RESTORE_PASSWORD")}}
-	if r.password != "" {
-		var err error
-		if cfg.Account.Password, err = readPassword(r.password); err != nil {
-			return cfg, err
-		}
-	}
-	if r.ca != "" {
-		var err error
-		if cfg.TLS, err = app.MySQLTLS(r.ca, ""); err != nil {
-			return cfg, err
-		}
-	}
-	return cfg, nil
-}
-
-func (c *cli) printRestored(done restoreOutput, h *binlog.History, r restoreFlags) error {
-	if r.output != asTable {
-		return c.encode(r.output, done)
-	}
-	t := table{indent: "  "}
-	for _, p := range done.Report.Phases {
-		t.row(plain(p.Name), plain(console.Took(int64(p.Seconds*1000))))
-	}
-	c.printTable(t)
-	for _, n := range done.Report.Notes {
-		c.say("  note: ", n.Text)
-		if n.SQL != "" { // not wrapped, for it is to be copied
-			c.printf("        %s;\n", n.SQL)
-		}
-	}
-	c.printf("%s in %s: %s, %s rows", c.paint(console.Good, "restored"), console.Took(done.Ms), several(done.Report.Tables, "table"),
-		groupText(done.Report.Rows))
-	if h != nil && !h.GTIDs.Empty() {
-		c.printf(", and %s up to %s", several(int(done.Replayed), "transaction"), at(done.Last))
-	}
-	c.println()
-	switch {
-	case len(r.only) > 0 || r.member:
-	case r.dir != "": // not wrapped, for it is to be copied
-		c.printf("start it with: mysqld --defaults-file=%s/my.cnf\n", r.dir)
-		c.say("", "It boots read-only. \"failoverd apply\" takes it into an inventory, as the master of a new chain or as a replica "+
-			"of an old one.")
-	default:
-		c.sayf("", "%s is read-only. \"failoverd apply\" takes it into an inventory, or SET GLOBAL super_read_only = OFF makes it writable",
-			r.into)
-	}
-	return nil
 }

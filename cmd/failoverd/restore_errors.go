@@ -1,0 +1,71 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/app/dump"
+	"github.com/failoverd/failoverd/internal/mysql/changes"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// noChoice turns an error of restore.Choose into an exit code and a hint.
+func (c *cli) noChoice(err error, product string, m snapshot.Manifest, r restoreFlags) error {
+	var gone *restore.GoneError
+	switch {
+	case errors.Is(err, restore.ErrDiverged):
+		hint := "--include-diverged restores it all the same; without --snapshot the newest good one is taken"
+		if r.member {
+			hint = "--snapshot newest takes the newest good one: the chain would refuse the extra transactions of this one"
+		}
+		return &exitError{code: exitRefused, message: fmt.Sprintf("snapshot %s holds transactions that no surviving server has: %s",
+			m.ID, m.Diverged), hint: hint}
+	case errors.As(err, &gone):
+		hint := "drop its databases, failoverd_restore last, and give the same command again"
+		if r.dir != "" {
+			hint = "remove the directory, and give the same command again"
+		}
+		return &exitError{code: exitRefused, message: fmt.Sprintf("%s holds an unfinished restore of snapshot %s, which no store has any more",
+			r.into+r.dir, gone.ID), hint: hint}
+	case m.ID != "" && (errors.Is(err, binlog.ErrHistory) || errors.Is(err, snapshot.ErrDamaged)):
+		return &exitError{code: exitRefused, message: err.Error(), cause: err,
+			hint: fmt.Sprintf("nothing was started. \"failoverd backup restore %s --snapshot %s …\" restores what was there at %s, "+
+				"and nothing after it", product, m.ID, at(m.Point))}
+	}
+	return c.notFound(err, product)
+}
+
+// explainRestoreError gives a failed restore its exit code, and a hint on how to continue.
+func explainRestoreError(ctx context.Context, err error, r restoreFlags, done restoreOutput) error {
+	e := &exitError{code: exitFailed, message: err.Error(), cause: err}
+	if ctx.Err() != nil {
+		e.code, e.message = exitUnknown, "interrupted"
+	}
+	_, inReplay := errors.AsType[*restore.ReplayError](err)
+	switch {
+	case inReplay && errors.Is(err, changes.ErrNotAsLeft):
+		e.code, e.hint = exitRefused, "nothing was changed. Use an empty server, or a point in time after all that this one holds"
+	case inReplay && r.dir == "":
+		e.hint = "the snapshot is restored, the binary log only in part: run the same command again to continue"
+	case inReplay:
+		e.hint = "for the snapshot alone use another directory and --snapshot " + done.Snapshot
+	case r.dir == "" && done.Report.Tables == 0 && conn.Denied(err):
+		e.hint = "create an account that may log in from here: \"failoverd backup restore --help\" says which privileges it needs. " +
+			"Give it with --user and --password-file"
+	case r.dir == "" && ctx.Err() != nil:
+		e.hint = "run the same command again to continue"
+	}
+	if _, kept := errors.AsType[*dump.PartialRestoreError](err); kept {
+		e.hint = strings.TrimSuffix(r.dir+" keeps what is restored: run the same command again to continue. "+
+			"If you do not want it, remove the directory; "+e.hint, "; ")
+	}
+	if e.hint == "" {
+		return err
+	}
+	return e
+}

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/app"
+	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// restoreFlags holds the flags of a restore, and the values that are parsed from them.
+type restoreFlags struct {
+	from               repositoryFlags
+	id, toTime, toGTID string
+	into, dir, mysqld  string
+	user, password, ca string
+	tables             []string
+	workers            int
+	diverged           bool
+	until              time.Time
+	gtids              topology.GTIDSet
+	only               []snapshot.TableID
+	output             format
+	member             bool // the server is one of a chain, whose watchers take it in
+}
+
+// accountFlags adds the flags for a restore into a running server.
+func (r *restoreFlags) accountFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&r.user, "user", "root", "the account on the server to restore into, which needs all privileges")
+	f.StringVar(&r.password, "password-file", "", "the `file` with its password (FAILOVERD_RESTORE_PASSWORD)")
+	f.StringVar(&r.ca, "mysql-ca", "", "the CA's certificate `file`, for TLS to that server")
+	f.IntVar(&r.workers, "workers", 4, "sessions that load rows in parallel")
+}
+
+// parse reads what was typed.
+func (r *restoreFlags) parse() (err error) {
+	if r.into != "" {
+		if _, _, err := net.SplitHostPort(r.into); err != nil {
+			return fmt.Errorf("--into %q is not host:port", r.into)
+		}
+	}
+	if r.toTime != "" {
+		if r.until, err = moment(r.toTime, time.Now()); err != nil {
+			return err
+		}
+	}
+	if r.toGTID != "" {
+		if r.gtids, err = topology.ParseGTIDSet(r.toGTID); err != nil {
+			return fmt.Errorf("--to-gtid: %w", err)
+		}
+		if r.gtids.Empty() {
+			return errors.New("--to-gtid is empty")
+		}
+	}
+	for _, text := range r.tables {
+		database, name, ok := strings.Cut(text, ".")
+		if !ok || database == "" || name == "" {
+			return fmt.Errorf("--table %q is not database.table", text)
+		}
+		r.only = append(r.only, snapshot.TableID{Database: database, Name: name})
+	}
+	if len(r.only) > 0 && (r.toTime != "" || r.toGTID != "") {
+		return errors.New("--table cannot be used with --to-time or --to-gtid: single tables are restored as a snapshot has them")
+	}
+	return nil
+}
+
+// moment reads a time: RFC 3339, or a time of the present day in UTC. A date without a time zone is refused.
+func moment(text string, now time.Time) (time.Time, error) {
+	if at, err := time.Parse(time.RFC3339Nano, text); err == nil {
+		return at, nil
+	}
+	for _, form := range []string{"2006-01-02 15:04:05Z", "2006-01-02T15:04:05.999Z"} {
+		if at, err := time.Parse(form, text); err == nil {
+			return at, nil
+		}
+	}
+	for _, form := range []string{"15:04:05.999", "15:04"} {
+		if at, err := time.Parse(form, text); err == nil {
+			day := now.UTC().Truncate(24 * time.Hour)
+			return day.Add(time.Duration(at.Hour())*time.Hour + time.Duration(at.Minute())*time.Minute + time.Duration(at.Second())*time.Second +
+				time.Duration(at.Nanosecond())), nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("--to-time %q is not a time such as 2026-11-28T19:04:59Z, or 19:04:59 for today in UTC", text)
+}
+
+// wanted returns the snapshot and the point in time that the flags ask for.
+func (r restoreFlags) wanted() restore.Wanted {
+	return restore.Wanted{Snapshot: r.id, ToTime: r.until, ToGTIDs: r.gtids, IncludeDiverged: r.diverged,
+		SnapshotOnly: len(r.only) > 0 || r.id != "" && r.toTime == "" && r.toGTID == ""}
+}
+
+// intoConfig is the server of --into, and the account for it.
+func (c *cli) intoConfig(r restoreFlags) (mysql.Config, error) {
+	cfg := mysql.Config{Addr: r.into, Account: mysql.Account{User: r.user, Password: c.env("FAILOVERD_RESTORE_PASSWORD")}}
+	if r.password != "" {
+		var err error
+		if cfg.Account.Password, err = readPassword(r.password); err != nil {
+			return cfg, err
+		}
+	}
+	if r.ca != "" {
+		var err error
+		if cfg.TLS, err = app.MySQLTLS(r.ca, ""); err != nil {
+			return cfg, err
+		}
+	}
+	return cfg, nil
+}
+
+// readPassword reads a secret from a file, without the newline at its end.
+func readPassword(path string) (string, error) {
+	data, err := textfile.Read(path)
+	if err != nil {
+		return "", fmt.Errorf("password: %w", err)
+	}
+	return strings.TrimRight(string(data), "\r\n"), nil
+}

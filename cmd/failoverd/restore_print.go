@@ -1,0 +1,75 @@
+package main
+
+import (
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// restoreOutput is what a restore prints with -o json or -o yaml.
+type restoreOutput struct {
+	Snapshot string    `json:"snapshot"`
+	Store    string    `json:"store"`
+	Point    time.Time `json:"point"`
+	restore.Result
+	Ms     int64  `json:"ms"`
+	Server string `json:"server"` // host:port, or the directory
+}
+
+// sayPlan says what will be done, before it is.
+func (c *cli) sayPlan(choice restore.Choice) {
+	m, h := choice.Manifest, choice.History
+	c.printf("snapshot %s from store %s: %s rows, %s, as of %s\n", c.paint(console.Bold, m.ID), choice.From.Name, groupText(m.Totals.Rows),
+		console.Size(m.Totals.Bytes), at(m.Point))
+	for _, w := range m.Warnings { // before hours of loading, and again at the end
+		c.say("  note: ", "of the snapshot: "+w)
+	}
+	if h == nil {
+		return
+	}
+	if h.GTIDs.Empty() {
+		c.println("no later changes are needed")
+	} else {
+		c.printf("then %s, %s of binary log, the last committed at %s\n", several(int(h.GTIDs.Count()), "transaction"),
+			console.Size(h.Bytes), at(h.Last))
+	}
+	if !h.LeftOut.Empty() {
+		c.sayf(c.paint(console.Warn, "left out")+": ", "%s did not survive a promotion; --include-diverged takes them", h.LeftOut)
+	}
+}
+
+func (c *cli) printRestored(done restoreOutput, h *binlog.History, r restoreFlags) error {
+	if r.output != asTable {
+		return c.encode(r.output, done)
+	}
+	t := table{indent: "  "}
+	for _, p := range done.Report.Phases {
+		t.row(plain(p.Name), plain(console.Took(int64(p.Seconds*1000))))
+	}
+	c.printTable(t)
+	for _, n := range done.Report.Notes {
+		c.say("  note: ", n.Text)
+		if n.SQL != "" { // not wrapped, for it is to be copied
+			c.printf("        %s;\n", n.SQL)
+		}
+	}
+	c.printf("%s in %s: %s, %s rows", c.paint(console.Good, "restored"), console.Took(done.Ms), several(done.Report.Tables, "table"),
+		groupText(done.Report.Rows))
+	if h != nil && !h.GTIDs.Empty() {
+		c.printf(", and %s up to %s", several(int(done.Replayed), "transaction"), at(done.Last))
+	}
+	c.println()
+	switch {
+	case len(r.only) > 0 || r.member:
+	case r.dir != "": // not wrapped, for it is to be copied
+		c.printf("start it with: mysqld --defaults-file=%s/my.cnf\n", r.dir)
+		c.say("", "It boots read-only. \"failoverd apply\" takes it into an inventory, as the master of a new chain or as a replica "+
+			"of an old one.")
+	default:
+		c.sayf("", "%s is read-only. \"failoverd apply\" takes it into an inventory, or SET GLOBAL super_read_only = OFF makes it writable",
+			r.into)
+	}
+	return nil
+}
