@@ -331,6 +331,16 @@ groups:
           summary: "{{ $labels.product }}: the newest backup is {{ $value | humanizeDuration }} old"
           description: "failoverd status {{ $labels.product }} says why; failoverd backup now {{ $labels.product }} retries at once."
 
+      # It also fires while the recovery point is unknown.
+      - alert: FailoverdRecoveryPointBehind
+        expr: max by (product) (failoverd_recovery_point_limit_seconds) unless on (product) (failoverd_recovery_point_seconds <= failoverd_recovery_point_limit_seconds)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          manual: docs/backup.md#recovery-point-objective-rpo
+          summary: "{{ $labels.product }}: a restore would lose more than the last {{ $value | humanizeDuration }}"
+          description: "failoverd status {{ $labels.product }} says how much, and why; failoverd backup now {{ $labels.product }} takes a snapshot at once."
+
       - alert: FailoverdDumpServiceAway
         expr: max by (product) (max_over_time(failoverd_dump_service_up[1d])) == 1 unless on (product) max by (product) (failoverd_dump_service_up) == 1
         for: 2m

@@ -45,7 +45,7 @@ func (c *cli) checkCommand() *cobra.Command {
 	lines := ""
 	for _, k := range checks {
 		names = append(names, k.name)
-		lines += fmt.Sprintf("  %-14s%s\n", k.name, k.about)
+		lines += fmt.Sprintf("  %-16s%s\n", k.name, k.about)
 	}
 	cmd := &cobra.Command{
 		Use:   "check NAME [PRODUCT]",

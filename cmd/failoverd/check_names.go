@@ -22,6 +22,7 @@ var checks = []check{
 	{"quorum", "a watcher leads, and the others are there", false, readQuorum},
 	{"protection", "each acknowledged write is on two servers", true, readProtection},
 	{"snapshot-age", "the age of the newest backup (2 and 4 times the snapshot interval)", true, readSnapshotAge},
+	{"recovery-point", "how much a restore would lose (70 s and 350 s with the default settings)", true, readRecoveryPoint},
 	{"drill-age", "the last restore drill passed, and is recent (10 days, 21 days)", true, readDrillAge},
 	{"followers", "web servers that run on an old config, or are silent", false, readFollowers},
 	{"config-age", "for how long a store has lacked the published config (60, 300)", false, readConfigAge},
@@ -134,10 +135,35 @@ func readSnapshotAge(s api.Status, _ bool) (out []reading, summary string) {
 			r.number = seconds(newest.AgeMs)
 			r.text = fmt.Sprintf("the newest backup of %s is %s old", p.Name, console.Age(newest.AgeMs))
 			summary = r.text
+			if newest.Diverged {
+				r.number = math.Inf(1)
+				r.text = fmt.Sprintf("the newest backup of %s, %s, has diverged: a restore does not use it", p.Name, newest.ID)
+			}
 		}
 		out = append(out, r)
 	}
 	return out, overProducts(out, summary, "each product has a recent backup")
+}
+
+func readRecoveryPoint(s api.Status, _ bool) (out []reading, summary string) {
+	for _, p := range s.Products {
+		if p.Copies == nil {
+			continue
+		}
+		point := p.Copies.Recovery
+		if point == nil {
+			return nil, "the leading watcher is of an earlier release, which does not tell the recovery point"
+		}
+		limit := seconds(point.LimitMs)
+		r := reading{label: p.Name, number: math.Inf(1), unit: "s", warning: fmt.Sprintf("%.0f", limit), critical: fmt.Sprintf("%.0f", 5*limit),
+			text: fmt.Sprintf("the recovery point of %s is unknown: no backup is known to be restorable", p.Name)}
+		if point.Known() {
+			r.number = seconds(point.AgeMs)
+			r.text = fmt.Sprintf("a restore of %s would lose the last %s", p.Name, console.Age(point.AgeMs))
+		}
+		out, summary = append(out, r), r.text
+	}
+	return out, overProducts(out, summary, "each product has a recent recovery point")
 }
 
 func readDrillAge(s api.Status, _ bool) (out []reading, summary string) {

@@ -31,6 +31,7 @@ var update = flag.Bool("update", false, "write the golden files anew")
 // shell runs command lines against a watcher in memory.
 type shell struct {
 	backend  *apitest.Backend
+	server   *httptest.Server
 	env      map[string]string
 	in       string
 	terminal bool // standard input is one
@@ -44,7 +45,7 @@ func newShell(t *testing.T) *shell {
 	b.AddShop("shop")
 	server := httptest.NewServer(apitest.NewHandler(b, apitest.Options{Now: b.Now}))
 	t.Cleanup(server.Close)
-	return &shell{backend: b, env: map[string]string{"FAILOVERD_ENDPOINTS": server.URL}, ctx: t.Context()}
+	return &shell{backend: b, server: server, env: map[string]string{"FAILOVERD_ENDPOINTS": server.URL}, ctx: t.Context()}
 }
 
 func (s *shell) run(line string) (code int, out, errs string) {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -22,12 +21,14 @@ func (c *cli) snapshotCommands() []*cobra.Command {
 
 func (c *cli) snapshotNowCommand() *cobra.Command {
 	var output format
-	var wait time.Duration
+	var wait, patience time.Duration
 	cmd := &cobra.Command{
 		Use:   "now PRODUCT",
 		Short: "Ask the dump service to take a snapshot now",
 		Long: `Asks the dump service of the product, by way of the watchers, for a snapshot now,
-and follows it. If a snapshot is already running, a new one starts after it.`,
+and follows it. If a snapshot is already running, a new one starts after it.
+
+Exits with 4 when the watchers or the dump service stay silent meanwhile.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: c.products,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
@@ -45,51 +46,75 @@ and follows it. If a snapshot is already running, a new one starts after it.`,
 				c.println("asked for")
 				return nil
 			}
-			return c.followSnapshot(ctx, client, args[0], reply.Order, wait, output)
+			return c.followSnapshot(ctx, client, args[0], reply.Order, wait, patience, output)
 		}),
 	}
 	formatFlag(cmd, &output)
 	cmd.Flags().DurationVar(&wait, "wait", time.Hour, "how long to follow it; 0 returns at once")
+	cmd.Flags().DurationVar(&patience, "silence", 20*time.Second, "give up when the watchers or the dump service are silent for so long")
 	return c.remote(cmd)
 }
 
 // pollEvery is how often the progress of a running snapshot is polled.
 const pollEvery = 500 * time.Millisecond
 
-// followSnapshot waits until the requested snapshot is taken.
-func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product string, order uint64, wait time.Duration,
+// followSnapshot waits until the requested snapshot is taken. It gives up when nobody has been at work on it for as long as patience.
+func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product string, order uint64, wait, patience time.Duration,
 	output format) error {
-	end := time.Now().Add(wait)
+	end, heard := time.Now().Add(wait), time.Now()
 	line := c.newProgressLine()
 	defer line.end()
+	client.RetryFor = 0 // this loop asks again
 	hint := fmt.Sprintf("it goes on by itself: \"failoverd status %s\" and \"failoverd backup ls %s\" show what came of it", product, product)
-	for known := false; ; {
+	for {
 		p, err := productStatus(ctx, client, product)
-		copies := cmp.Or(p.Copies, &api.Copies{}) // empty without a dump service
 		switch {
 		case ctx.Err() != nil:
 			return &exitError{code: exitUnknown, message: "interrupted", hint: hint}
 		case err != nil && !api.IsRetryable(err):
 			return err
-		case err != nil:
-		case copies.Done >= order:
+		case err == nil && p.Copies != nil && p.Copies.Done >= order:
 			line.end()
-			return c.snapshotDone(*copies, output)
-		case copies.Ordered == 0 && known:
-			return exitf(exitUnknown, "another watcher leads now and does not know of the request").
-				withHint("ask again: \"failoverd backup now %s\"", product)
-		case copies.Running != nil:
-			known = true
-			line.show(progressText(copies.Running.Bytes, copies.Running.Of, time.Duration(copies.Running.ForMs)*time.Millisecond))
-		case copies.Waiting != "":
-			known = true
-			line.show("waiting: " + copies.Waiting)
+			return c.snapshotDone(*p.Copies, output)
+		}
+		switch stalled := snapshotStalled(product, p.Copies, err); {
+		case stalled != nil && time.Since(heard) >= patience:
+			return stalled
+		case stalled != nil:
+			line.show("waiting: " + stalled.message)
+		default:
+			heard = time.Now()
+			if running := p.Copies.Running; running != nil {
+				line.show(progressText(running.Bytes, running.Of, time.Duration(running.ForMs)*time.Millisecond))
+			} else if p.Copies.Waiting != "" {
+				line.show("waiting: " + p.Copies.Waiting)
+			}
 		}
 		if time.Now().After(end) {
 			return &exitError{code: exitUnknown, message: fmt.Sprintf("the snapshot is not finished after %s", wait), hint: hint}
 		}
 		retry.Sleep(ctx, pollEvery)
 	}
+}
+
+// snapshotStalled says why a requested snapshot cannot be followed, or returns nil. err is that of the request for the status.
+func snapshotStalled(product string, copies *api.Copies, err error) *exitError {
+	service := "\"systemctl status failoverd-dump\" on the dump machine says why"
+	switch {
+	case err != nil:
+		return &exitError{code: exitUnknown, message: fmt.Sprintf("the watchers do not answer: %v", err),
+			hint: fmt.Sprintf("the snapshot may still be taken: \"failoverd backup ls %s\" needs no watcher", product)}
+	case copies == nil:
+		return &exitError{code: exitUnknown, message: "no dump service of " + product + " reports to a leading watcher",
+			hint: "\"failoverd status\" shows whether a watcher leads; " + service}
+	case copies.Away:
+		return &exitError{code: exitUnknown, hint: service,
+			message: fmt.Sprintf("the dump service beside %s has not reported for %s", copies.Server, console.Age(copies.SilentMs))}
+	case copies.Ordered == 0 && copies.Running == nil:
+		return &exitError{code: exitUnknown, message: "another watcher leads now and does not know of the request",
+			hint: fmt.Sprintf("ask again: \"failoverd backup now %s\"", product)}
+	}
+	return nil
 }
 
 func (c *cli) snapshotDone(copies api.Copies, output format) error {

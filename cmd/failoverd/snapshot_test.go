@@ -75,3 +75,49 @@ func TestPruneNeverTakesWhatIsBeingWrittenForDead(t *testing.T) {
 	assert.Equal(t, exitUsage, code)
 	assert.Contains(t, errs, "--grace 0s: it must be above 0")
 }
+
+func TestSnapshotNowEndsWhenNobodyWorksOnIt(t *testing.T) {
+	for says, die := range map[string]func(*shell){
+		"the dump service beside db4 has not reported": func(s *shell) { s.dump(func(r *wire.Report) { r.Leaving = true }) },
+		"the watchers do not answer":                   func(s *shell) { s.server.Close() },
+	} {
+		s := newShell(t)
+		s.dump()
+		var service sync.WaitGroup
+		service.Go(func() {
+			for t.Context().Err() == nil && s.orders(wire.Report{Instance: "one", Server: "db4"}).Take == 0 {
+				<-time.After(10 * time.Millisecond)
+			}
+			die(s)
+		})
+		code, _, errs := s.run("backup now shop --silence 1ms --wait 20s")
+		service.Wait()
+		assert.Equal(t, exitUnknown, code, says)
+		assert.Contains(t, errs, says)
+	}
+}
+
+func TestDoctorWarnsWhereNoDrillProvesTheBackups(t *testing.T) {
+	weekly, passed := &wire.Schedule{DrillEveryMs: 604_800_000}, &wire.DrillNote{Passed: true, AgeMs: 1000}
+	for _, c := range []struct {
+		schedule *wire.Schedule
+		last     *wire.DrillNote
+		warns    string
+	}{
+		{weekly, passed, ""},
+		{weekly, nil, ""},
+		{nil, passed, ""},
+		{&wire.Schedule{}, passed, "no restore drill is scheduled"},
+		{nil, nil, "no restore drill has run in the last 10 days"},
+		{weekly, &wire.DrillNote{Why: "a gap"}, "the last restore drill failed: a gap"},
+		{weekly, &wire.DrillNote{Passed: true, AgeMs: 2_000_000_000}, "is overdue"},
+	} {
+		s := newShell(t)
+		s.dump(func(r *wire.Report) { r.Schedule, r.Drill = c.schedule, c.last })
+		_, out, _ := s.run("doctor shop")
+		if c.warns == "" {
+			assert.NotContains(t, out, "drill")
+		}
+		assert.Contains(t, out, c.warns)
+	}
+}

@@ -30,6 +30,7 @@ func (c *cli) statusCommand() *cobra.Command {
 PROT says whether every acknowledged write is on two servers, as recent probes prove it.
 UP counts the servers that answer. LAG is how many transactions (trx) the slowest of them
 has still to execute. BACKUP is the age of the newest snapshot, where a dump service runs.
+RPO is the age of the recovery point: what a restore would lose if all servers were lost now.
 The verdict is the name of a rule: "failoverd explain PRODUCT" shows why it matches. The
 lines below the table say how long a failover would take now, and whether the ackers sync
 their relay logs.
@@ -111,13 +112,13 @@ func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter,
 	t := table{}
 	words, copies := []string{"PRODUCT", "MODE", "MASTER", "EPOCH", "PROT", "UP", "LAG", "VERDICT"}, anyBackups(status.Products)
 	if copies {
-		words = slices.Insert(words, 7, "BACKUP")
+		words = slices.Insert(words, 7, "BACKUP", "RPO")
 	}
 	t.head(words...)
 	for _, p := range status.Products {
 		row := productRow(p)
 		if copies {
-			row = slices.Insert(row, 7, backupCell(p))
+			row = slices.Insert(row, 7, backupCell(p), recoveryCell(p))
 		}
 		t.row(row...)
 	}

@@ -24,6 +24,21 @@ func backupCell(p api.Product) cell {
 	return cell{text, look}
 }
 
+// recoveryCell is the age of the last moment that a restore would reach, for the table of products.
+func recoveryCell(p api.Product) cell {
+	if p.Copies == nil {
+		return plain("")
+	}
+	switch point := p.Copies.RecoveryPoint(); {
+	case !point.Known():
+		return cell{"unknown", console.Bad}
+	case point.Behind():
+		return cell{console.Age(point.AgeMs), console.Bad}
+	default:
+		return plain(console.Age(point.AgeMs))
+	}
+}
+
 // stale says that the newest backup is older than it should ever be.
 func stale(c *api.Copies) bool { return c.Newest != nil && c.Newest.AgeMs > 2*c.EveryMs+60_000 }
 
@@ -39,6 +54,12 @@ func (c *cli) printBackupProblems(p api.Product) {
 		return
 	}
 	say := func(format string, args ...any) { c.say(p.Name+": ", "backups: "+fmt.Sprintf(format, args...)) }
+	switch point := copies.RecoveryPoint(); {
+	case !point.Known():
+		say("the recovery point is unknown: no backup is known to be restorable")
+	case point.Behind():
+		say("the recovery point is behind: a restore would lose the last %s", console.Age(point.AgeMs))
+	}
 	switch {
 	case copies.Away:
 		say("the dump service beside %s has not reported for %s", copies.Server, console.Age(copies.SilentMs))

@@ -104,7 +104,11 @@ func (c *Client) Snapshot(ctx context.Context, product string) (SnapshotReply, e
 
 // ReportCopies sends a dump service's backup status to the leader, and returns the leader's instructions.
 func (c *Client) ReportCopies(ctx context.Context, product string, report wire.Report) (wire.Orders, error) {
-	return call[wire.Orders](ctx, c, productPath(product, "copies"), report, false)
+	path := productPath(product, "copies")
+	if report.Schedule != nil {
+		path, report.Schedule = path+"?"+report.Schedule.Query().Encode(), nil
+	}
+	return call[wire.Orders](ctx, c, path, report, false)
 }
 
 // ReportRefill sends the leader the progress of an automatic restore of a backup into an empty server.

@@ -49,9 +49,11 @@ type Fitness struct {
 	Warnings []topology.Warning          `json:"warnings,omitempty"`
 }
 
-// NeedsAttention reports whether the product is unhealthy, has an alert or an open plan, or uses semi-sync and is not Protected.
+// NeedsAttention reports whether the product is unhealthy, has an alert or an open plan, uses semi-sync and is not Protected,
+// or has backups whose recovery point is behind.
 func (p Product) NeedsAttention() bool {
-	return p.Verdict.Action != topology.None || p.Open != nil || len(p.Also) > 0 || !p.Protected && p.Policy.Durability == topology.SemiSync
+	return p.Verdict.Action != topology.None || p.Open != nil || len(p.Also) > 0 || !p.Protected && p.Policy.Durability == topology.SemiSync ||
+		p.Copies != nil && p.Copies.RecoveryPoint().Behind()
 }
 
 // Unmet returns the requirements that the product's servers fail, by server.

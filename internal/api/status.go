@@ -183,6 +183,8 @@ type Copies struct {
 	Away     bool  `json:"away"`
 	// Ordered is the number of the pending snapshot request, 0 when there is none.
 	Ordered uint64 `json:"ordered,omitempty"`
+	// Recovery is the last moment that a restore would reach. It is nil from a watcher of an earlier release.
+	Recovery *wire.RecoveryPoint `json:"recoveryPoint,omitempty"`
 }
 
 // SnapshotReply is the answer to a request for an immediate snapshot.

@@ -25,7 +25,11 @@ func (s *Service) Doctor(ctx context.Context, product string) ([]api.Finding, er
 		return nil, err
 	}
 	found, reachable := s.doctor.Examine(ctx, p.Chain)
-	return append(append([]api.Finding{}, found...), s.guardFindings(ctx, p.Chain, reachable)...), nil
+	found = append(append([]api.Finding{}, found...), s.guardFindings(ctx, p.Chain, reachable)...)
+	if copies := s.DumpServices.BackupStatus(product, s.clock.Now()); copies != nil {
+		found = append(found, drillFinding(product, copies.Report))
+	}
+	return found, nil
 }
 
 // Adopt discovers the chain of the server at ask.Addr, and returns a proposed inventory and the doctor's findings. It changes nothing.

@@ -94,7 +94,9 @@ func (d *DumpServices) BackupStatus(product string, now time.Time) *api.Copies {
 		return nil
 	}
 	silent := max(0, now.Sub(s.at).Milliseconds())
-	return &api.Copies{Report: addAge(s.report, silent), SilentMs: silent, Away: s.isDown(now), Ordered: s.pendingSnapshot}
+	report := addAge(s.report, silent)
+	point := report.RecoveryPoint()
+	return &api.Copies{Report: report, SilentMs: silent, Away: s.isDown(now), Ordered: s.pendingSnapshot, Recovery: &point}
 }
 
 // addAge returns a copy of r in which the ages (of the newest snapshot, the drill, a failure and the stores) are ms milliseconds higher.

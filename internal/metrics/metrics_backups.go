@@ -18,9 +18,12 @@ var (
 	metricShipped       = gauge("shipped_lag_seconds", "Age of the newest binary log in the store: what is lost when everything else is.",
 		"product", "store")
 	metricShipFailing = gauge("ship_failing", "1 while the binary log does not get into the store.", "product", "store")
-	metricDrillAge    = gauge("drill_age_seconds", "Time since the last drill.", "product")
-	metricDrillPassed = gauge("drill_passed", "1 when the last drill restored the backup exactly.", "product")
-	metricDrillTook   = gauge("drill_restore_seconds", "How long the restore of the last drill took.", "product")
+	metricRecovery    = gauge("recovery_point_seconds", "Age of the last moment that a restore would reach. Absent while that is unknown.",
+		"product")
+	metricRecoveryLimit = gauge("recovery_point_limit_seconds", "The age that the recovery point stays below while all is well.", "product")
+	metricDrillAge      = gauge("drill_age_seconds", "Time since the last drill.", "product")
+	metricDrillPassed   = gauge("drill_passed", "1 when the last drill restored the backup exactly.", "product")
+	metricDrillTook     = gauge("drill_restore_seconds", "How long the restore of the last drill took.", "product")
 )
 
 // collectBackups sets the backup metrics of a product that has a dump service.
@@ -33,6 +36,11 @@ func collectBackups(set setter, p api.Product) {
 	set(metricDumpUp, boolValue(!c.Away), p.Name)
 	set(metricEvery, seconds(c.EveryMs), p.Name)
 	set(metricFailing, boolValue(c.Failing != ""), p.Name)
+	point := c.RecoveryPoint()
+	set(metricRecoveryLimit, seconds(point.LimitMs), p.Name)
+	if point.Known() {
+		set(metricRecovery, seconds(point.AgeMs), p.Name)
+	}
 	if n := c.Newest; n != nil {
 		set(metricSnapshotAge, seconds(n.AgeMs), p.Name)
 		set(metricSnapshotTook, seconds(n.TookMs), p.Name)

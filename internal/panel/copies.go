@@ -14,6 +14,9 @@ type copiesCard struct {
 	// Copies is nil when no dump service reports.
 	*api.Copies
 	Late bool
+	// Point is the recovery point in whole minutes. PointBehind is judged before it is rounded.
+	Point       wire.RecoveryPoint
+	PointBehind bool
 	// Target is the age that a snapshot reaches at most when all is well, in milliseconds.
 	Target int64
 	Weeks  [][]day
@@ -61,6 +64,9 @@ func copiesOf(id string, p api.Product, now time.Time) copiesCard {
 	}
 	// Ages grow with each report. Minutes are enough for a page, and it is then sent once a minute.
 	copies := *p.Copies
+	card.Point, copies.Recovery = copies.RecoveryPoint(), nil
+	card.PointBehind = card.Point.Behind()
+	card.Point.AgeMs = inMinutes(card.Point.AgeMs)
 	copies.SilentMs, copies.NextMs = 0, inMinutes(copies.NextMs)
 	if copies.Newest != nil {
 		newest := *copies.Newest

@@ -94,6 +94,31 @@ func TestCopiesSayWhetherTheyCanBeRestored(t *testing.T) {
 	assert.Contains(t, words(w.page("/copies")), "No dump service reports")
 }
 
+// worldOfRecoveryPoints has a product whose recovery point is recent, one whose is behind, and one without any.
+func worldOfRecoveryPoints(t *testing.T) *world {
+	t.Helper()
+	w := newWorld(t, "blog", "shop", "wiki")
+	client, err := api.NewClient([]string{w.watcher.URL}, nil)
+	require.NoError(t, err)
+	for product, store := range map[string]wire.StoreReport{
+		"blog": {Name: "s3", Newest: "s1", AgeMs: 600_000, ShippedMs: 3000},
+		"shop": {Name: "s3", Newest: "s1", AgeMs: 600_000, ShippedMs: 400_000, Gap: "the dump slave was rebuilt"},
+		"wiki": {Name: "s3", AgeMs: -1, ShippedMs: -1, Error: "access denied"},
+	} {
+		_, err := client.ReportCopies(t.Context(), product, wire.Report{Instance: "one", Server: "db4", EveryMs: 900_000,
+			Newest: &wire.Copy{ID: "s1", AgeMs: 600_000}, Stores: []wire.StoreReport{store}, Schedule: &wire.Schedule{ShipEveryMs: 5000}})
+		require.NoError(t, err)
+	}
+	return w
+}
+
+func TestCopiesShowTheRecoveryPoint(t *testing.T) {
+	page := worldOfRecoveryPoints(t).page("/copies")
+	assert.Contains(t, page, `"good">Recovery point: a restore would lose <b>less than a minute</b>`)
+	assert.Contains(t, page, `"bad">Recovery point: a restore would lose <b>at least the last 6 min</b>`)
+	assert.Contains(t, page, `"bad">Recovery point: <b>unknown</b>`)
+}
+
 func TestTheConfigPageNamesEachStore(t *testing.T) {
 	w := newWorld(t, "shop")
 	w.backend.Must(journal.Command{Publish: &journal.Head{Version: 3}})

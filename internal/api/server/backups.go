@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -9,6 +10,11 @@ import (
 
 // reportBackups takes a dump service's backup status, and answers with the leader's instructions for that service.
 func (h *handler) reportBackups(ctx context.Context, c *call, ask wire.Report) (any, error) {
+	schedule, err := wire.ParseSchedule(c.request.URL.Query())
+	if err != nil {
+		return nil, api.BadRequestf("%v", err)
+	}
+	ask.Schedule = cmp.Or(schedule, ask.Schedule)
 	return h.Control.ReportBackups(ctx, c.product(), ask)
 }
 

@@ -3,6 +3,7 @@ package server_test
 import (
 	"encoding/json"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -52,6 +53,7 @@ func TestReportsOfTheDumpServiceAreInTheStatus(t *testing.T) {
 	_, metrics := request(t, "GET", url+"/metrics", "")
 	for _, line := range []string{`failoverd_snapshot_age_seconds{product="shop"} 71`, `failoverd_dump_service_up{product="shop"} 0`,
 		`failoverd_shipped_lag_seconds{product="shop",store="s3"} 14`, `failoverd_store_behind_snapshots{product="shop",store="b2"} 4`,
+		`failoverd_recovery_point_seconds{product="shop"} 14`, `failoverd_recovery_point_limit_seconds{product="shop"} 60`,
 		`failoverd_drill_passed{product="shop"} 1`, `failoverd_drill_restore_seconds{product="shop"} 90`} {
 		assert.Contains(t, metrics, line+"\n")
 	}
@@ -144,4 +146,22 @@ func TestEventsOfCopiesGoToTheHistory(t *testing.T) {
 	assert.Contains(t, last.Outcome, "is damaged")
 	refusal(t, "POST", path, `{"server":"db4","what":"yolo","outcome":"done"}`, http.StatusBadRequest)
 	refusal(t, "POST", path, `{"server":"db9","what":"drill","outcome":"done"}`, http.StatusConflict)
+}
+
+// Watchers of earlier releases refuse a report with a member that they do not know.
+func TestTheScheduleIsNoMemberOfTheReportThatIsSent(t *testing.T) {
+	var members map[string]any
+	earlier := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		assert.NoError(t, json.NewDecoder(r.Body).Decode(&members))
+		assert.NoError(t, json.NewEncoder(w).Encode(wire.Orders{}))
+	}))
+	defer earlier.Close()
+	client, err := api.NewClient([]string{earlier.URL}, nil)
+	require.NoError(t, err)
+	report := reported()
+	report.Schedule = &wire.Schedule{ShipEveryMs: 5000}
+	_, err = client.ReportCopies(t.Context(), "shop", report)
+	require.NoError(t, err)
+	assert.Contains(t, members, "instance")
+	assert.NotContains(t, members, "schedule")
 }

@@ -35,7 +35,7 @@ func monitoringView(s api.Status) api.Status {
 		}
 		if c := p.Copies; c != nil {
 			one.Copies = &api.Copies{Report: wire.Report{Server: c.Server, EveryMs: c.EveryMs, Newest: c.Newest, Drill: c.Drill,
-				Stores: []wire.StoreReport{}}, SilentMs: c.SilentMs, Away: c.Away}
+				Stores: []wire.StoreReport{}}, SilentMs: c.SilentMs, Away: c.Away, Recovery: c.Recovery}
 		}
 		out.Products = append(out.Products, one)
 	}

@@ -33,12 +33,14 @@ func newWatcherClient(cfg config.Dump) (*api.Client, error) {
 
 // leaderClient implements backup.Leader with requests to the watchers' API.
 type leaderClient struct {
-	client  *api.Client
-	product string
+	client   *api.Client
+	product  string
+	schedule wire.Schedule
 }
 
 // Report sends the service's status to the leading watcher, and returns what the leader wants done.
 func (l leaderClient) Report(ctx context.Context, r wire.Report) (wire.Orders, error) {
+	r.Schedule = &l.schedule
 	orders, err := l.client.ReportCopies(ctx, l.product, r)
 	return orders, wrapRefusal(err)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/backup"
+	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/changes"
@@ -82,7 +83,8 @@ func (s *Setup) NewService() (*backup.Service, error) {
 	service := backup.ServiceConfig{Product: cfg.Product, Server: cfg.Server.Name, Every: cfg.Every, DrillEvery: cfg.Drill.Every,
 		ScrubEvery: cfg.Scrub.Every, Ship: cfg.Ship.Every > 0, Work: runner, Logger: s.Log}
 	if s.client != nil {
-		service.Leader = leaderClient{s.client, cfg.Product}
+		service.Leader = leaderClient{s.client, cfg.Product,
+			wire.Schedule{ShipEveryMs: max(0, cfg.Ship.Every.Milliseconds()), DrillEveryMs: cfg.Drill.Every.Milliseconds()}}
 	}
 	for _, store := range s.stores {
 		service.Stores = append(service.Stores, store.Name)

@@ -29,21 +29,40 @@ func (h *host) planDump(p *Plan, grant api.Grant, facts local.Facts) {
 	if bound := strings.Split(facts.Variables["bind_address"], ","); slices.Contains(bound, h.Address) {
 		address = h.Address
 	}
-	configuration := dumpYAML(h.product, h.Name, net.JoinHostPort(address, facts.Variables["port"]), grant.Dump.User, store, hasKeys)
-	changed := h.configure(p, journal.DumpHost, file{etc("dump.yaml"), configuration, public}, files...)
-	p.add("check the dump service's configuration, its account and its store", func(ctx context.Context) error {
+	configuration := func(drills bool) file {
+		addr := net.JoinHostPort(address, facts.Variables["port"])
+		return file{etc("dump.yaml"), dumpYAML(h.product, h.Name, addr, grant.Dump.User, store, hasKeys, drills), public}
+	}
+	changed := h.configure(p, journal.DumpHost, configuration(true), files...)
+	p.add("check the dump service's configuration, its account, its store and a server for drills", func(ctx context.Context) error {
 		if _, err := command(ctx, "systemctl", "daemon-reload"); err != nil {
 			return err
 		}
-		return check(ctx, "backup", "run", "--check")
+		failure := check(ctx, "backup", "run", "--check")
+		if failure == nil || ctx.Err() != nil || !changed || !configuration(true).current() {
+			return failure
+		}
+		// Backups are of use without drills, as where AppArmor keeps mysqld out of the directory for them.
+		if err := configuration(false).write(); err != nil {
+			return err
+		}
+		if err := check(ctx, "backup", "run", "--check"); err != nil {
+			return err
+		}
+		h.outcome = append(h.outcome, fmt.Sprintf("Restore drills are off, because their server does not start here: %v", failure))
+		return nil
 	})
 	p.start(dumpUnit, changed)
-	h.outcome = append(h.outcome, fmt.Sprintf("Backups go to %s. For encryption and restore drills, see %s.", store, etc("dump.yaml")))
+	h.outcome = append(h.outcome, fmt.Sprintf("Backups go to %s. For encryption and the weekly restore drill, see %s.", store,
+		etc("dump.yaml")))
 }
 
 // dumpYAML returns the configuration of a dump service.
-func dumpYAML(product, server, addr, user, store string, hasKeys bool) string {
-	keys := ""
+func dumpYAML(product, server, addr, user, store string, hasKeys, drills bool) string {
+	keys, drillOff := "", "# "
+	if drills {
+		drillOff = ""
+	}
 	if hasKeys {
 		keys = "    s3: {accessKey: {credential: aws-access-key}, secretKey: {credential: aws-secret-key}}\n"
 	}
@@ -60,7 +79,7 @@ stores:
 %s# Backups hold everything, password hashes included. age-keygen makes a pair of keys: keep the identity in a safe too.
 # encryption: {recipients: [age1...], identity: identity.txt}
 # A weekly restore drill needs room for a full copy of the data.
-# drill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
+%sdrill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
 log: {level: info, json: true}
-`, header, quote(product), quote(server), quote(addr), quote(user), watchersFile, quote(store), keys)
+`, header, quote(product), quote(server), quote(addr), quote(user), watchersFile, quote(store), keys, drillOff)
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -85,8 +86,9 @@ func TestTheServicesReadWhatIsWrittenForThem(t *testing.T) {
 	assert.Equal(t, []string{"010", "[fd00::5]:7481", "https://[fd00::5]:7480", settings.Store, "dump"},
 		[]string{watcher.ID, watcher.Raft.Advertise, watcher.API.Advertise, watcher.Store, watcher.Enroll.Dump.User})
 
-	dump, err := config.LoadDump(saved(t, dumpYAML("1.10", "true", "127.0.0.1:3306", "dump", settings.Store, true)))
+	dump, err := config.LoadDump(saved(t, dumpYAML("1.10", "true", "127.0.0.1:3306", "dump", settings.Store, true, true)))
 	require.NoError(t, err)
+	assert.Equal(t, 7*24*time.Hour, dump.Drill.Every)
 	assert.Equal(t, []string{"1.10", "true", settings.Store}, []string{dump.Product, dump.Server.Name, dump.Stores[0].URL})
 
 	for _, kind := range TargetKinds {

@@ -43,6 +43,8 @@ type Report struct {
 	// DoneWhy why that did not succeed.
 	Done    uint64 `json:"done,omitempty"`
 	DoneWhy string `json:"doneWhy,omitempty"`
+	// Schedule is nil from a service of an earlier release. It is sent in the query, see Schedule.Query.
+	Schedule *Schedule `json:"schedule,omitempty"`
 }
 
 // Day is what there is of one day (UTC).

@@ -157,6 +157,10 @@ func lateCopies(product string, d Dump) []late {
 			say("binlog/"+s.Name, "the binary log does not reach the store "+s.Name, s.ShipError, status)
 		}
 	}
+	// It is said only where nothing above explains it, so that one cause makes one message.
+	if point := d.RecoveryPoint(); len(out) == 0 && point.AgeMs > point.LimitMs+(5*time.Minute).Milliseconds() {
+		say("recovery-point", "its recovery point is behind", "A restore would lose the last "+console.Age(point.AgeMs), status)
+	}
 	if d.Drill != nil && !d.Drill.Passed {
 		say("drill", "a restore drill failed", d.Drill.Why, fmt.Sprintf("Try it again: `failoverd backup drill %s`.", product))
 	}

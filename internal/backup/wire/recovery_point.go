@@ -1,0 +1,61 @@
+package wire
+
+import "slices"
+
+// RecoveryPoint is the last moment that a restore would reach if all servers were lost now.
+type RecoveryPoint struct {
+	// AgeMs is the time since that moment, -1 when no backup is known to be restorable.
+	AgeMs int64 `json:"ageMs"`
+	// LimitMs is the age that it stays below while all is well.
+	LimitMs int64 `json:"limitMs"`
+	// Store is the store that reaches that moment.
+	Store string `json:"store,omitempty"`
+}
+
+// recoverySlackMs is what the dump slave's lag, a slow store or a running snapshot may add to the age of a recovery point.
+const recoverySlackMs = 60_000
+
+// RecoveryPoint derives the product's recovery point. Status, panel, checks, metrics and notifications all show this one.
+func (r Report) RecoveryPoint() RecoveryPoint {
+	point := RecoveryPoint{AgeMs: -1, LimitMs: r.recoveryLimitMs()}
+	for _, s := range r.Stores {
+		for _, age := range r.reachedBy(s) {
+			if age >= 0 && (!point.Known() || age < point.AgeMs) {
+				point.AgeMs, point.Store = age, s.Name
+			}
+		}
+	}
+	return point
+}
+
+// reachedBy returns the ages of the moments that a store can restore: its newest snapshot, and the end of its binary log.
+func (r Report) reachedBy(s StoreReport) (agesMs []int64) {
+	if s.Newest == "" { // it is empty or does not answer, and a binary log alone restores nothing
+		return nil
+	}
+	diverged := r.Newest != nil && r.Newest.Diverged && r.Newest.ID == s.Newest
+	if !diverged {
+		agesMs = append(agesMs, s.AgeMs)
+	}
+	// Services of earlier releases count the log that they ship behind a gap, which no restore reaches.
+	if r.Schedule != nil || s.Gap == "" && !diverged {
+		agesMs = append(agesMs, s.ShippedMs)
+	}
+	return agesMs
+}
+
+func (r Report) recoveryLimitMs() int64 {
+	switch {
+	case r.Schedule != nil && r.Schedule.ShipEveryMs > 0:
+		return 2*r.Schedule.ShipEveryMs + recoverySlackMs
+	case r.Schedule == nil && slices.ContainsFunc(r.Stores, func(s StoreReport) bool { return s.ShippedMs >= 0 || s.ShipError != "" }):
+		return recoverySlackMs
+	}
+	return 2*r.EveryMs + recoverySlackMs
+}
+
+// Known reports whether any backup is known to be restorable.
+func (p RecoveryPoint) Known() bool { return p.AgeMs >= 0 }
+
+// Behind reports whether the recovery point is unknown, or older than it is while all is well.
+func (p RecoveryPoint) Behind() bool { return !p.Known() || p.AgeMs > p.LimitMs }

@@ -1,0 +1,36 @@
+package control
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/backup/wire"
+)
+
+// drillOverdue is the age of the last drill from which a dump service that does not tell its schedule is taken to have none.
+const drillOverdue = 10 * 24 * time.Hour
+
+// drillFinding says whether restore drills prove the backups of a product.
+func drillFinding(product string, r wire.Report) api.Finding {
+	f := api.Finding{Product: product, Server: r.Server, Check: "drill", Level: api.LevelWarn}
+	schedule := "drill: {every: 168h, dir: /var/lib/failoverd-dump/drill} in dump.yaml, then systemctl restart failoverd-dump"
+	switch last := r.Drill; {
+	case last != nil && !last.Passed:
+		f.Found, f.Fix = "the last restore drill failed: "+last.Why, "mend the cause, then failoverd backup drill "+product
+	case r.Schedule != nil && r.Schedule.DrillEveryMs == 0:
+		f.Found, f.Fix = "no restore drill is scheduled", schedule
+	case r.Schedule == nil && (last == nil || last.AgeMs > drillOverdue.Milliseconds()):
+		f.Found, f.Fix = fmt.Sprintf("no restore drill has run in the last %d days", drillOverdue/(24*time.Hour)), schedule
+	case last == nil:
+		f.Found, f.Level = "restore drills are scheduled; the first one has not ended yet", api.LevelOK
+	case r.Schedule != nil && last.AgeMs > 2*r.Schedule.DrillEveryMs && !r.Drilling:
+		f.Found, f.Fix = "the scheduled restore drill is overdue", "failoverd backup drill "+product
+	default:
+		f.Found, f.Level = "the last restore drill passed", api.LevelOK
+	}
+	if f.Text = f.Found; f.Level != api.LevelOK {
+		f.Text += ". Only a drill shows that the backups can be restored"
+	}
+	return f
+}
