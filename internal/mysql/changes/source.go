@@ -3,8 +3,10 @@ package changes
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"net"
 	"strings"
 	"sync"
@@ -196,6 +198,10 @@ func continued(format []byte) []byte {
 	const created = replication.EventHeaderSize + 2 + 50
 	if len(format) >= created+4 {
 		copy(format[created:], []byte{0, 0, 0, 0})
+	}
+	// The event ends with the algorithm of its checksum, and that checksum.
+	if end := len(format) - replication.BinlogChecksumLength; end > created+4 && format[end-1] == byte(replication.BINLOG_CHECKSUM_ALG_CRC32) {
+		binary.LittleEndian.PutUint32(format[end:], crc32.ChecksumIEEE(format[:end]))
 	}
 	return format
 }
