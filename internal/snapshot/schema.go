@@ -99,6 +99,9 @@ type Column struct {
 	// value of an ENUM is told from an empty string; "json" is its text in utf8mb4;
 	// "bit", "geometry" and "vector" are bytes. Empty for all others.
 	Kind string `json:"kind,omitempty"`
+	// Typed says that the text of a JSON document may be followed by the types of its values (package jsondoc). Older
+	// snapshots have the text alone.
+	Typed bool `json:"typed,omitempty"`
 	// Charset is that of a character column, empty for others.
 	Charset string `json:"charset,omitempty"`
 }

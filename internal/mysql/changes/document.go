@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
@@ -9,6 +10,8 @@ import (
 	"strconv"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/failoverd/failoverd/internal/mysql/jsondoc"
 )
 
 var errDocument = errors.New("JSON document in the binary log is cut off")
@@ -35,15 +38,51 @@ const (
 const maxDepth = 200
 
 // appendDocument appends the text of a binary JSON document, exactly as the server
-// prints the column. That it does is tested against the server.
-func appendDocument(dst, document []byte) ([]byte, error) {
+// prints the column. That it does is tested against the server. If typed is true, the marks of package jsondoc follow.
+func appendDocument(dst, document []byte, typed bool) ([]byte, error) {
 	if len(document) == 0 {
 		return append(dst, "null"...), nil // what a column without a value means
 	}
-	return appendJSON(dst, document[0], document[1:], maxDepth)
+	p := printer{start: len(dst)}
+	dst, err := p.appendValue(dst, document[0], document[1:], maxDepth)
+	if err != nil || !typed {
+		return dst, err
+	}
+	return jsondoc.AppendMarks(dst, p.marks), nil
 }
 
-func appendJSON(dst []byte, kind byte, data []byte, depth int) ([]byte, error) {
+// printer prints one document, and notes the types that its text hides.
+type printer struct {
+	start int // where the text begins in dst
+	marks []jsondoc.Mark
+}
+
+// opaqueTypes are the opaque values that the server prints as what they are.
+var opaqueTypes = map[byte]jsondoc.Type{gomysql.MYSQL_TYPE_NEWDECIMAL: jsondoc.Decimal, gomysql.MYSQL_TYPE_DATE: jsondoc.Date,
+	gomysql.MYSQL_TYPE_TIME: jsondoc.Time, gomysql.MYSQL_TYPE_DATETIME: jsondoc.Datetime, gomysql.MYSQL_TYPE_TIMESTAMP: jsondoc.Timestamp}
+
+func (p *printer) appendValue(dst []byte, kind byte, data []byte, depth int) ([]byte, error) {
+	at := len(dst)
+	dst, err := p.appendJSON(dst, kind, data, depth)
+	if err != nil {
+		return nil, err
+	}
+	var t jsondoc.Type
+	switch kind {
+	case jsonInt64:
+		t = jsondoc.Signed
+	case jsonUint16, jsonUint32, jsonUint64:
+		t = jsondoc.Unsigned
+	case jsonOpaque:
+		t = cmp.Or(opaqueTypes[data[0]], jsondoc.Opaque)
+	}
+	if t != 0 && jsondoc.Hidden(dst[at:], t) {
+		p.marks = append(p.marks, jsondoc.Mark{At: at - p.start, Type: t})
+	}
+	return dst, nil
+}
+
+func (p *printer) appendJSON(dst []byte, kind byte, data []byte, depth int) ([]byte, error) {
 	if depth == 0 {
 		return nil, errDocument
 	}
@@ -54,13 +93,13 @@ func appendJSON(dst []byte, kind byte, data []byte, depth int) ([]byte, error) {
 	}
 	switch kind {
 	case jsonSmallObject:
-		return appendContainer(dst, data, 2, true, depth)
+		return p.appendContainer(dst, data, 2, true, depth)
 	case jsonLargeObject:
-		return appendContainer(dst, data, 4, true, depth)
+		return p.appendContainer(dst, data, 4, true, depth)
 	case jsonSmallArray:
-		return appendContainer(dst, data, 2, false, depth)
+		return p.appendContainer(dst, data, 2, false, depth)
 	case jsonLargeArray:
-		return appendContainer(dst, data, 4, false, depth)
+		return p.appendContainer(dst, data, 4, false, depth)
 	case jsonLiteral:
 		literal, known := map[byte]string{0: "null", 1: "true", 2: "false"}[data[0]]
 		if !known {
@@ -100,7 +139,7 @@ func appendJSON(dst []byte, kind byte, data []byte, depth int) ([]byte, error) {
 // appendContainer prints an object or an array: the count of its elements, its
 // size, an entry for each key and each value, then keys and values; word is how
 // large counts and offsets are.
-func appendContainer(dst, data []byte, word int, isObject bool, depth int) ([]byte, error) {
+func (p *printer) appendContainer(dst, data []byte, word int, isObject bool, depth int) ([]byte, error) {
 	if len(data) < 2*word {
 		return nil, errDocument
 	}
@@ -141,7 +180,7 @@ func appendContainer(dst, data []byte, word int, isObject bool, depth int) ([]by
 			value = data[start:]
 		}
 		var err error
-		if dst, err = appendJSON(dst, kind, value, depth-1); err != nil {
+		if dst, err = p.appendValue(dst, kind, value, depth-1); err != nil {
 			return nil, err
 		}
 	}

@@ -271,7 +271,7 @@ func (c *logColumn) canonical(dst, value []byte) ([]byte, error) {
 		}
 		return dst, nil
 	case gomysql.MYSQL_TYPE_JSON:
-		return appendDocument(dst, value)
+		return appendDocument(dst, value, c.column.Typed)
 	}
 	return append(dst, value...), nil
 }

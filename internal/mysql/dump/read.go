@@ -13,7 +13,7 @@ import (
 // Read implements snapshot.Point.
 func (p *point) Read(ctx context.Context, worker int, t snapshot.Table, r snapshot.Range, yield func(row []byte) error) error {
 	check := func(columns []column) error { return checkColumns(t, columns) }
-	if err := p.workers[worker].stream(ctx, selectRows(t, r), check, yield); err != nil {
+	if err := p.workers[worker].stream(ctx, selectRows(t, r), check, withTypes(t, yield)); err != nil {
 		return fmt.Errorf("read %s: %w", t.ID(), p.explain(err))
 	}
 	return p.held.done(ctx, t.ID())
@@ -37,6 +37,9 @@ func selectRows(t snapshot.Table, r snapshot.Range) string {
 	}
 	if len(t.Columns) == 0 {
 		b.WriteString("0")
+	}
+	for _, listing := range listings(t) {
+		b.WriteString(", " + listing)
 	}
 	b.WriteString(" FROM " + name(t.ID()))
 	if len(t.Key) == 0 || !slices.Contains(versioned, t.Engine) && !t.Seekable() {
@@ -90,7 +93,7 @@ func compareKey(t snapshot.Table, strict, last string, value snapshot.RowKey) st
 // checkColumns compares what the server is about to send with the schema. A row would
 // otherwise be cut at the wrong places, or be of other columns.
 func checkColumns(t snapshot.Table, columns []column) error {
-	if len(columns) != max(len(t.Columns), 1) {
+	if len(columns) != max(len(t.Columns), 1)+len(listings(t)) {
 		return fmt.Errorf("the server sent %d columns, and the table had %d when this snapshot began", len(columns), len(t.Columns))
 	}
 	for i, c := range t.Columns {

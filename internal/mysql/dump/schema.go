@@ -266,7 +266,7 @@ func columnOf(name, dataType, columnType, charset string) (snapshot.Column, erro
 	case "enum", "set":
 		c.Kind, c.Unsigned = dataType, true
 	case "json", "bit", "vector":
-		c.Kind = dataType
+		c.Kind, c.Typed = dataType, dataType == "json"
 	case "year":
 		c.Unsigned = true
 	case "tinyint", "smallint", "mediumint", "int", "bigint", "float", "double", "decimal":

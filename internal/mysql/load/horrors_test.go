@@ -75,9 +75,7 @@ func TestHorrorsSurvive(t *testing.T) {
 	for _, table := range wanted.Tables {
 		name := quoteID(table.ID())
 		if table.Name == "json" {
-			// Its text is the same, but dates and bytes in documents have become strings, and
-			// numbers like 2.5 are DOUBLEs where they were DECIMALs.
-			continue
+			continue // CHECKSUM TABLE reads the declared precision of a DECIMAL in a document, which no query shows
 		}
 		assert.Equal(t, checksum(t, source, name), checksum(t, target, name), name)
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/jsondoc"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -14,83 +15,89 @@ import (
 // A server that reads the text of a JSON document makes a DOUBLE of every number with
 // a point, and of whole numbers beyond 64 bits. A document may hold a DECIMAL there,
 // put in by JSON functions: 2.50 would become 2.5, and long ones lose digits. Those
-// numbers that no DOUBLE prints that way are therefore put in as what they are.
+// numbers that no DOUBLE prints that way are therefore put in as what they are. A Typed
+// column needs no such guess: its documents say which values are decimals, dates and so on.
 //
 // MySQL 8.0 and 8.4 also misread DOUBLEs with many digits: 123456789.12345679 becomes
 // 123456789.1234568 (MySQL bug 116160). There all DOUBLEs of such a row are put in as
 // what they are: all, so that rows of the same shape remain of one kind.
 
-// odd is a number in a document of a row that a server would not read as it is.
+// odd is a value in a document of a row that a server would not read as it is.
 type odd struct {
 	column int
 	path   string // of MySQL's JSON paths, keys quoted
+	cast   string // the expression that makes it, with %s for token
 	token  []byte
-	digits int // the precision of a DECIMAL that holds it, and its scale; 0 for a DOUBLE
-	scale  int
 }
 
-// oddNumbers are those of a row, none for most. misreads is whether the server does
+// oddValues are those of a row, none for most. misreads is whether the server does
 // not read every DOUBLE as it is.
-func oddNumbers(columns []snapshot.Column, fields [][]byte, misreads bool) (all []odd) {
+func oddValues(columns []snapshot.Column, fields [][]byte, misreads bool) (all []odd, err error) {
 	for i, c := range columns {
 		if c.Kind != "json" || fields[i] == nil {
 			continue
 		}
-		doubles := misreads && has(fields[i], isLong)
-		if !doubles && !has(fields[i], isOdd) {
+		doc := jsondoc.Text(fields[i])
+		types, err := jsondoc.Types(fields[i])
+		if err != nil {
+			return nil, fmt.Errorf("column %s: %w", c.Name, err)
+		}
+		if !c.Typed {
+			types = guessTypes(doc)
+		}
+		doubles := misreads && has(doc, isLong)
+		if !doubles && len(types) == 0 {
 			continue
 		}
-		for _, o := range oddIn(fields[i], doubles) {
+		for _, o := range oddIn(doc, types, doubles) {
 			o.column = i
 			all = append(all, o)
 		}
 	}
-	return all
+	return all, nil
+}
+
+// jsonExpression is a stored document as an SQL expression that every server reads as it is.
+func jsonExpression(c snapshot.Column, field []byte) (string, error) {
+	odds, err := oddValues([]snapshot.Column{c}, [][]byte{field}, true)
+	value := "CAST(CONVERT(" + sqltext.String(string(jsondoc.Text(field))) + " USING utf8mb4) AS JSON)"
+	if err != nil || len(odds) == 0 {
+		return value, err
+	}
+	arguments := []string{value}
+	for _, o := range odds {
+		arguments = append(arguments, sqltext.String(o.path), fmt.Sprintf(o.cast, sqltext.String(string(o.token))))
+	}
+	return "JSON_REPLACE(" + strings.Join(arguments, ", ") + ")", nil
+}
+
+// guessTypes finds the numbers in a document's text that can only be decimals.
+func guessTypes(doc []byte) (types map[int]jsondoc.Type) {
+	jsondoc.EachToken(doc, func(at int, token []byte) {
+		if isOdd(token) {
+			if types == nil {
+				types = map[int]jsondoc.Type{}
+			}
+			types[at] = jsondoc.Decimal
+		}
+	})
+	return types
 }
 
 // has says whether there is such a token, without asking where.
 func has(doc []byte, such func(token []byte) bool) bool {
 	found := false
-	eachToken(doc, func(token []byte) {
+	jsondoc.EachToken(doc, func(_ int, token []byte) {
 		found = found || such(token)
 	})
 	return found
-}
-
-// eachToken gives every number, and every other sign of structure or whole string.
-func eachToken(doc []byte, use func(token []byte)) {
-	for i := 0; i < len(doc); {
-		switch c := doc[i]; {
-		case c == '"':
-			end := i + 1
-			for end < len(doc) && doc[end] != '"' {
-				if doc[end] == '\\' {
-					end++
-				}
-				end++
-			}
-			end = min(end+1, len(doc))
-			use(doc[i:end])
-			i = end
-		case c == '-' || c >= '0' && c <= '9':
-			end := i + 1
-			for end < len(doc) && (doc[end] >= '0' && doc[end] <= '9' || bytes.IndexByte([]byte("+-.eE"), doc[end]) >= 0) {
-				end++
-			}
-			use(doc[i:end])
-			i = end
-		default:
-			use(doc[i : i+1])
-			i++
-		}
-	}
 }
 
 // isOdd says whether a token is a number that would be printed otherwise once it had
 // been a DOUBLE. The server prints DOUBLEs from 1e15 on, and very small ones, with an
 // exponent, and the fewest digits that tell them from their neighbours.
 func isOdd(token []byte) bool {
-	if !isNumber(token) {
+	if !jsondoc.IsNumber(token) {
 		return false
 	}
 	text := string(token)
@@ -121,7 +128,7 @@ func isOdd(token []byte) bool {
 
 // isDouble says whether a token is a number that a server reads as a DOUBLE.
 func isDouble(token []byte) bool {
-	return isNumber(token) && bytes.ContainsAny(token, ".eE")
+	return jsondoc.IsNumber(token) && bytes.ContainsAny(token, ".eE")
 }
 
 // isLong says whether a token is a DOUBLE that a server which misreads some may misread.
@@ -139,8 +146,6 @@ func isLong(token []byte) bool {
 	return err != nil || digits > 1<<53 || power < -22 || power > 22
 }
 
-func isNumber(token []byte) bool { return token[0] == '-' || token[0] >= '0' && token[0] <= '9' }
-
 // level is an object or array that the walk is in.
 type level struct {
 	array bool
@@ -149,11 +154,16 @@ type level struct {
 	value bool   // a value comes next, in an object
 }
 
-// oddIn finds the odd numbers of a document, and where they are; with doubles also
-// every DOUBLE.
-func oddIn(doc []byte, doubles bool) (all []odd) {
+// oddIn finds the paths of the values whose types are given by their offsets; with
+// doubles also those of every DOUBLE.
+func oddIn(doc []byte, types map[int]jsondoc.Type, doubles bool) (all []odd) {
 	var levels []level
-	eachToken(doc, func(token []byte) {
+	jsondoc.EachToken(doc, func(at int, token []byte) {
+		if t, marked := types[at]; marked {
+			cast, text := jsondoc.Cast(token, t)
+			all = append(all, odd{path: pathOf(levels), cast: cast, token: text})
+			return
+		}
 		var in *level
 		if len(levels) > 0 {
 			in = &levels[len(levels)-1]
@@ -173,17 +183,9 @@ func oddIn(doc []byte, doubles bool) (all []odd) {
 				in.key = string(token)
 			}
 		default:
-			if !isOdd(token) {
-				if doubles && isDouble(token) {
-					all = append(all, odd{path: pathOf(levels), token: token})
-				}
-				return
+			if doubles && isDouble(token) {
+				all = append(all, odd{path: pathOf(levels), cast: "CAST(%s AS DOUBLE)", token: token})
 			}
-			whole, fraction, _ := strings.Cut(strings.TrimPrefix(string(token), "-"), ".")
-			scale := len(fraction)
-			// The server keeps nine digits to a word: whole words, so that there are few kinds.
-			digits := min(65, scale+(len(whole)+8)/9*9)
-			all = append(all, odd{path: pathOf(levels), token: token, digits: max(digits, scale+len(whole)), scale: scale})
 		}
 	})
 	return all
@@ -217,11 +219,7 @@ func kindOf(all []odd) oddKind {
 		if sets[o.column] == nil {
 			sets[o.column] = new(strings.Builder)
 		}
-		kind := "DOUBLE"
-		if o.digits > 0 {
-			kind = fmt.Sprintf("DECIMAL(%d,%d)", o.digits, o.scale)
-		}
-		fmt.Fprintf(sets[o.column], ", %s, CAST(@odd%d AS %s)", sqltext.String(o.path), n, kind)
+		fmt.Fprintf(sets[o.column], ", %s, "+o.cast, sqltext.String(o.path), fmt.Sprintf("@odd%d", n))
 	}
 	for column, set := range sets {
 		k.sets[column] = set.String()

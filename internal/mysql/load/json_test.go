@@ -23,19 +23,19 @@ func TestOddNumbers(t *testing.T) {
 func TestOddNumbersAreFoundWhereTheyAre(t *testing.T) {
 	doc := `{"a": [1, {"b \" , 2.50": [[], {}, 7.10]}, 3.00], "2.50": "4.00", "": 12345678901.0, "x": true, "y": 20000000000000000000000}`
 	var got []odd
-	for _, o := range oddIn([]byte(doc), false) {
-		got = append(got, odd{path: o.path + " = " + string(o.token), digits: o.digits, scale: o.scale})
+	for _, o := range oddIn([]byte(doc), guessTypes([]byte(doc)), false) {
+		got = append(got, odd{path: o.path + " = " + string(o.token), cast: o.cast})
 	}
 	assert.Equal(t, []odd{
-		{path: `$."a"[1]."b \" , 2.50"[2] = 7.10`, digits: 11, scale: 2},
-		{path: `$."a"[2] = 3.00`, digits: 11, scale: 2},
-		{path: `$."y" = 20000000000000000000000`, digits: 27},
+		{path: `$."a"[1]."b \" , 2.50"[2] = 7.10`, cast: "CAST(%s AS DECIMAL(11,2))"},
+		{path: `$."a"[2] = 3.00`, cast: "CAST(%s AS DECIMAL(11,2))"},
+		{path: `$."y" = 20000000000000000000000`, cast: "CAST(%s AS DECIMAL(27,0))"},
 	}, got)
-	assert.Equal(t, "$", oddIn([]byte("2.50"), false)[0].path)
+	assert.Equal(t, "$", oddIn([]byte("2.50"), guessTypes([]byte("2.50")), false)[0].path)
 	assert.True(t, has([]byte(doc), isOdd))
 	assert.False(t, has([]byte(`{"a": "2.50", "b\"": 1}`), isOdd))
 	assert.Equal(t, oddKind{numbers: 1, sets: map[int]string{3: `, '$."it''s \\" \\\\"', CAST(@odd0 AS DECIMAL(11,2))`}},
-		kindOf([]odd{{column: 3, path: `$."it's \" \\"`, digits: 11, scale: 2}}))
+		kindOf([]odd{{column: 3, path: `$."it's \" \\"`, cast: "CAST(%s AS DECIMAL(11,2))"}}))
 }
 
 func TestDoublesThatAServerMayMisread(t *testing.T) {
@@ -50,13 +50,17 @@ func TestDoublesThatAServerMayMisread(t *testing.T) {
 
 func TestAServerThatMisreadsGetsEveryDoubleOfARow(t *testing.T) {
 	columns := []snapshot.Column{{Name: "id"}, {Name: "j", Kind: "json"}}
-	row := func(doc string) [][]byte { return [][]byte{[]byte("1"), []byte(doc)} }
+	odds := func(doc string, misreads bool) []odd {
+		all, err := oddValues(columns, [][]byte{[]byte("1"), []byte(doc)}, misreads)
+		assert.NoError(t, err)
+		return all
+	}
 	const long = `{"a": [1, 0.5, 123456789.12345679], "b": 2.50}`
-	assert.Len(t, oddNumbers(columns, row(long), false), 1, "the DECIMAL")
-	assert.Empty(t, oddNumbers(columns, row(`[0.5, 1e3, 7]`), true), "each of them is read as it is")
+	assert.Len(t, odds(long, false), 1, "the DECIMAL")
+	assert.Empty(t, odds(`[0.5, 1e3, 7]`, true), "each of them is read as it is")
 	assert.Equal(t, oddKind{numbers: 3,
 		sets: map[int]string{1: `, '$."a"[1]', CAST(@odd0 AS DOUBLE), '$."a"[2]', CAST(@odd1 AS DOUBLE), '$."b"', CAST(@odd2 AS DECIMAL(11,2))`}},
-		kindOf(oddNumbers(columns, row(long), true)))
-	assert.Equal(t, kindOf(oddNumbers(columns, row(`[0.5, 0.30000000000000004]`), true)),
-		kindOf(oddNumbers(columns, row(`[0.30000000000000004, 2.5]`), true)), "rows of one shape go in together")
+		kindOf(odds(long, true)))
+	assert.Equal(t, kindOf(odds(`[0.5, 0.30000000000000004]`, true)),
+		kindOf(odds(`[0.30000000000000004, 2.5]`, true)), "rows of one shape go in together")
 }

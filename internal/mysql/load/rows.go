@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -129,8 +129,11 @@ func (s *Server) infile(ctx context.Context, cn *sql.Conn, replace, table string
 	err := s.infileAlike(ctx, cn, replace, table, t, oddKind{}, func(yield func(row []byte) error) error {
 		return rows(func(row []byte) error {
 			odds, err := x.odds(row)
-			if err != nil || len(odds) == 0 {
-				return errors.Join(err, yield(row))
+			if err != nil {
+				return err
+			}
+			if len(odds) == 0 {
+				return yield(row)
 			}
 			kind := kindOf(odds)
 			name := fmt.Sprint(kind)
@@ -253,9 +256,20 @@ const (
 // inMessage finds the column in the server's message, which ends with "at row N".
 var inMessage = regexp.MustCompile(`(?s)column '(.*)' at row \d+$`)
 
-// firstMatter is the first warning that says that a value was changed.
+// rowWarnings say that a row was left out or cut, without naming a column: a forbidden NULL, a duplicate key, too few or
+// too many fields, a missing parent, no partition, a failed check.
+var rowWarnings = []int{1048, 1062, 1261, 1262, 1452, 1526, 3819}
+
+// evaluates says whether the server evaluates expressions for each row: of generated columns, checks or functional keys.
+func evaluates(t snapshot.Table) bool {
+	return slices.ContainsFunc([]string{" GENERATED ALWAYS AS ", " CHECK (", "((", ",("},
+		func(sign string) bool { return indexUnquoted(t.Create, sign) >= 0 })
+}
+
+// firstMatter is the first warning that says that a value was changed. An expression that warns, such as
+// CAST('12b' AS UNSIGNED), changes none: it warned at the source too.
 func firstMatter(t snapshot.Table, warnings []warning) string {
-	kinds := map[string]snapshot.Column{}
+	kinds, expressions := map[string]snapshot.Column{}, len(warnings) > 0 && evaluates(t)
 	for _, c := range t.Columns {
 		kinds[c.Name] = c
 	}
@@ -264,8 +278,9 @@ func firstMatter(t snapshot.Table, warnings []warning) string {
 		if m := inMessage.FindStringSubmatch(w.text); m != nil {
 			name = m[1]
 		}
-		c := kinds[name]
+		c, given := kinds[name]
 		switch {
+		case !given && expressions && !slices.Contains(rowWarnings, w.number):
 		case w.number == warnTruncated && c.Kind == "enum":
 		case w.number == warnRange && (c.Wire == snapshot.WireFloat || c.Wire == snapshot.WireDouble):
 		default:

@@ -30,7 +30,7 @@ var sessionSettings = map[string]string{
 	"information_schema_stats_expiry":                  "0",
 	"transaction_isolation":                            "'READ-COMMITTED'",
 	"lock_wait_timeout":                                "60",
-	"max_error_count":                                  "100",
+	"max_error_count":                                  "65535", // expressions may warn for many rows
 	"net_read_timeout":                                 "3600",
 	"net_write_timeout":                                "3600",
 	"wait_timeout":                                     "86400",

@@ -6,6 +6,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/failoverd/failoverd/internal/mysql/jsondoc"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -52,7 +53,11 @@ func (x *text) append(dst, row []byte) ([]byte, error) {
 		}
 	}
 	if x.withOdds {
-		for _, o := range oddNumbers(x.columns, fields, x.misreads) {
+		odds, err := oddValues(x.columns, fields, x.misreads)
+		if err != nil {
+			return dst, err
+		}
+		for _, o := range odds {
 			dst = append(append(dst, '\t'), o.token...)
 		}
 	}
@@ -66,7 +71,7 @@ func (x *text) odds(row []byte) ([]odd, error) {
 		return nil, err
 	}
 	x.fields = fields
-	return oddNumbers(x.columns, fields, x.misreads), nil
+	return oddValues(x.columns, fields, x.misreads)
 }
 
 func appendField(dst []byte, c snapshot.Column, v []byte) ([]byte, error) {
@@ -95,6 +100,9 @@ func appendField(dst []byte, c snapshot.Column, v []byte) ([]byte, error) {
 		return appendDate(dst, v, c.Wire == snapshot.WireDate)
 	case snapshot.WireTime:
 		return appendTime(dst, v)
+	}
+	if c.Typed {
+		v = jsondoc.Text(v)
 	}
 	return appendEscaped(dst, v), nil
 }

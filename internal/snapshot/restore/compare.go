@@ -30,7 +30,7 @@ func CompareSchemas(want, have snapshot.Schema, own ...string) []Difference {
 	all = append(all, diffByName("table", want.Tables, have.Tables,
 		func(t snapshot.Table) string { return t.ID().String() },
 		func(t snapshot.Table) []string {
-			return []string{t.Create, t.Engine, t.KeyName, fmt.Sprint(t.Columns), fmt.Sprint(t.Key), fmt.Sprint(t.AutoIncrement)}
+			return []string{t.Create, t.Engine, t.KeyName, columnsText(t), fmt.Sprint(t.Key), fmt.Sprint(t.AutoIncrement)}
 		})...)
 	all = append(all, compareFingerprints(want, have)...)
 	all = append(all, diffByName("", want.Objects, have.Objects,
@@ -47,6 +47,15 @@ func CompareSchemas(want, have snapshot.Schema, own ...string) []Difference {
 			return append([]string{hashCreateUser(a.Create), a.DefaultRole}, grants...)
 		})...)
 	return all
+}
+
+// columnsText describes a table's columns, without what only says how a release stores their values.
+func columnsText(t snapshot.Table) string {
+	columns := slices.Clone(t.Columns)
+	for i := range columns {
+		columns[i].Typed = false
+	}
+	return fmt.Sprint(columns)
 }
 
 // compareFingerprints finds definitions that differ between snapshot (want) and restored server (have) although their CREATE text is equal.

@@ -56,9 +56,10 @@ var arrows = map[string][]string{
 	"object/s3":    {"object", "host/owned"},
 	"mysql/local":  {"mysql/conn", "mysql/sqltext"},
 	// They read and write whole servers for copies of them.
-	"mysql/dump":     {"topology", "snapshot", "mysql", "mysql/conn", "mysql/sqltext"},
-	"mysql/load":     {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext"},
-	"mysql/changes":  {"topology", "snapshot", "snapshot/binlog", "mysql", "mysql/conn"},
+	"mysql/jsondoc":  {},
+	"mysql/dump":     {"topology", "snapshot", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc"},
+	"mysql/load":     {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc"},
+	"mysql/changes":  {"topology", "snapshot", "snapshot/binlog", "mysql", "mysql/conn", "mysql/jsondoc"},
 	"mysql/scratch":  {"topology", "snapshot", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext"},
 	"mysql/checksum": {"topology", "verify", "mysql", "mysql/conn", "mysql/sqltext"},
 	"cluster":        {"pki", "host/stall"},

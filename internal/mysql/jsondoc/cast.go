@@ -1,0 +1,77 @@
+package jsondoc
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/hex"
+	"fmt"
+	"strings"
+)
+
+// Cast returns how SQL makes the value of a token with its type: an expression with one %s, and the text that stands
+// for that. The text has no quotes, backslashes or control characters.
+func Cast(token []byte, t Type) (expression string, text []byte) {
+	text = bytes.Trim(token, `"`)
+	switch t {
+	case Signed:
+		return "CAST(%s AS SIGNED)", text
+	case Unsigned:
+		return "CAST(%s AS UNSIGNED)", text
+	case Decimal:
+		whole, fraction, _ := strings.Cut(strings.TrimPrefix(string(token), "-"), ".")
+		scale := len(fraction)
+		// The server keeps nine digits to a word: whole words, so that there are few different expressions.
+		digits := min(65, scale+(len(whole)+8)/9*9)
+		return fmt.Sprintf("CAST(%%s AS DECIMAL(%d,%d))", max(digits, scale+len(whole)), scale), text
+	case Date:
+		return "CAST(%s AS DATE)", text
+	case Time:
+		return "CAST(%s AS TIME(6))", text
+	case Datetime:
+		return "CAST(%s AS DATETIME(6))", text
+	case Timestamp:
+		return throughColumn("TIMESTAMP(6)", "CAST(%s AS DATETIME(6))"), text
+	}
+	column, data, _ := opaque(token)
+	value := fmt.Sprintf("UNHEX(CAST(%%s AS CHAR(%d) CHARACTER SET ascii))", 2*maxOpaque)
+	switch {
+	case strings.HasPrefix(column, "BIT"):
+		value = "CAST(CONV(%s, 16, 10) AS UNSIGNED)"
+	case column == "YEAR":
+		value = "CAST(UNHEX(%s) AS UNSIGNED)"
+	}
+	return throughColumn(column, value), hex.AppendEncode(nil, data)
+}
+
+// maxOpaque bounds the bytes of an opaque value: JSON_TABLE takes the bytes only of a VARBINARY, and of others their text.
+const maxOpaque = 65000
+
+// throughColumn gives a value a type that only columns have.
+func throughColumn(column, value string) string {
+	return "(SELECT CAST(v AS JSON) FROM JSON_TABLE(JSON_ARRAY(" + value + "), '$' COLUMNS (v " + column + " PATH '$[0]')) failoverd_value)"
+}
+
+// opaque returns the bytes of an opaque value, and a column type that the server prints with the same number.
+func opaque(token []byte) (column string, data []byte, known bool) {
+	number, encoded, _ := strings.Cut(strings.TrimPrefix(strings.Trim(string(token), `"`), "base64:type"), ":")
+	data, err := base64.StdEncoding.DecodeString(strings.ReplaceAll(encoded, `\n`, ""))
+	switch number {
+	case "13":
+		column = "YEAR"
+	case "15":
+		column = fmt.Sprintf("VARBINARY(%d)", max(255, len(data)))
+	case "16":
+		column = fmt.Sprintf("BIT(%d)", 8*len(data))
+	case "249":
+		column = "TINYBLOB"
+	case "250":
+		column = "MEDIUMBLOB"
+	case "251":
+		column = "LONGBLOB"
+	case "252":
+		column = "BLOB"
+	case "254":
+		column = fmt.Sprintf("BINARY(%d)", len(data))
+	}
+	return column, data, err == nil && column != "" && len(data) <= maxOpaque
+}

@@ -1,0 +1,112 @@
+// Package jsondoc keeps the types of the values in a MySQL JSON document, which its text does not show: a DATETIME is
+// printed as a string is, and a DECIMAL as a DOUBLE is.
+//
+// The stored form of a document is its text. If a server that reads this text would give some values another type, a
+// zero byte and their marks follow: for each value its offset in the text in decimal digits, and the letter of its Type.
+package jsondoc
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+)
+
+// Type is a type of a value in a document. The letters are stored.
+type Type byte
+
+// The types that a document's text may hide.
+const (
+	Signed    Type = 'i'
+	Unsigned  Type = 'u'
+	Decimal   Type = 'n'
+	Date      Type = 'd'
+	Time      Type = 't'
+	Datetime  Type = 'm'
+	Timestamp Type = 's'
+	Opaque    Type = 'o' // bytes of another SQL type, printed as "base64:type15:…"
+)
+
+// Mark is the type of the value that begins at an offset in a document's text.
+type Mark struct {
+	At   int
+	Type Type
+}
+
+// Hidden reports whether a value of this type needs a mark. A server reads whole numbers from 2^32 on as unsigned, and
+// smaller ones as signed. Opaque values that no statement can make again get no mark.
+func Hidden(token []byte, t Type) bool {
+	switch t {
+	case Signed, Unsigned:
+		n, err := strconv.ParseUint(string(token), 10, 64)
+		return (err == nil && n > math.MaxUint32) != (t == Unsigned)
+	case Opaque:
+		_, _, known := opaque(token)
+		return known
+	}
+	return true
+}
+
+// AppendMarks appends marks, which are in the order of their offsets, to a document's text.
+func AppendMarks(text []byte, marks []Mark) []byte {
+	if len(marks) > 0 {
+		text = append(text, 0)
+	}
+	for _, m := range marks {
+		text = append(strconv.AppendInt(text, int64(m.At), 10), byte(m.Type))
+	}
+	return text
+}
+
+// Text is the text of a stored document. The server escapes the zero bytes in it.
+func Text(stored []byte) []byte {
+	text, _, _ := bytes.Cut(stored, []byte{0})
+	return text
+}
+
+// Types returns the marked types of a stored document by their offsets, nil if it has none.
+func Types(stored []byte) (map[int]Type, error) {
+	_, marks, marked := bytes.Cut(stored, []byte{0})
+	if !marked {
+		return nil, nil
+	}
+	types, at := map[int]Type{}, 0
+	for _, c := range marks {
+		switch {
+		case c >= '0' && c <= '9':
+			at = at*10 + int(c-'0')
+		case slices.Contains([]Type{Signed, Unsigned, Decimal, Date, Time, Datetime, Timestamp, Opaque}, Type(c)):
+			types[at], at = Type(c), 0
+		default:
+			return nil, fmt.Errorf("a JSON document has a value of the unknown type %q: use a newer failoverd", c)
+		}
+	}
+	return types, nil
+}
+
+// EachToken gives use every number, every whole string and every other byte of a document's text, with its offset.
+func EachToken(text []byte, use func(at int, token []byte)) {
+	for i := 0; i < len(text); {
+		end := i + 1
+		switch c := text[i]; {
+		case c == '"':
+			for end < len(text) && text[end] != '"' {
+				if text[end] == '\\' {
+					end++
+				}
+				end++
+			}
+			end = min(end+1, len(text))
+		case IsNumber(text[i:]):
+			for end < len(text) && (text[end] >= '0' && text[end] <= '9' || bytes.IndexByte([]byte("+-.eE"), text[end]) >= 0) {
+				end++
+			}
+		}
+		use(i, text[i:end])
+		i = end
+	}
+}
+
+// IsNumber reports whether a token is a number.
+func IsNumber(token []byte) bool { return token[0] == '-' || token[0] >= '0' && token[0] <= '9' }
