@@ -54,12 +54,14 @@ snapshot. With --table only these tables are restored, and the server may hold o
 		"stop before changes that were committed after this `time`, such as 2026-11-28T19:04:59Z or 19:04:59 (UTC, today)")
 	f.StringVar(&r.toGTID, "to-gtid", "", "stop once it holds this GTID `set`")
 	f.StringSliceVar(&r.tables, "table", nil, "only this table, `database.table`; can be repeated")
+	f.StringVar(&r.before, "before", "", "stop before the transaction with this `GTID`")
+	f.Uint64Var(&r.timeline, "timeline", 0, "follow the timeline with this `number`, not the current one; \"backup ls\" lists them")
 	f.BoolVar(&r.diverged, "include-diverged", false, "also transactions that did not survive a promotion")
 	r.accountFlags(cmd)
 	f.StringVar(&r.mysqld, "mysqld", "", "the `program` for --new (the configuration's, else FAILOVERD_MYSQLD, else the one on PATH)")
 	cmd.MarkFlagsMutuallyExclusive("into", "new")
 	cmd.MarkFlagsOneRequired("into", "new")
-	cmd.MarkFlagsMutuallyExclusive("to-time", "to-gtid")
+	cmd.MarkFlagsMutuallyExclusive("to-time", "to-gtid", "before")
 	return cmd
 }
 
@@ -84,7 +86,8 @@ func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags)
 	choice, err := restore.Choose(ctx, repository, wanted)
 	defer choice.Release()
 	if choice.Manifest.ID != "" && !errors.Is(err, restore.ErrDiverged) {
-		done = restoreOutput{Snapshot: choice.Manifest.ID, Store: choice.From.Name, Point: choice.Manifest.Point}
+		done = restoreOutput{Snapshot: choice.Manifest.ID, Store: choice.From.Name, Point: choice.Manifest.Point,
+			Timeline: choice.Timeline.Number}
 	}
 	if err != nil {
 		return done, c.noChoice(err, product, choice.Manifest, r)

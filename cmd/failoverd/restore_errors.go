@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/app/dump"
 	"github.com/failoverd/failoverd/internal/mysql/changes"
@@ -17,7 +18,18 @@ import (
 // noChoice turns an error of restore.Choose into an exit code and a hint.
 func (c *cli) noChoice(err error, product string, m snapshot.Manifest, r restoreFlags) error {
 	var gone *restore.GoneError
+	var ambiguous *restore.AmbiguousError
+	var short *binlog.ShortError
 	switch {
+	case errors.Is(err, snapshot.ErrNoTimeline):
+		return &exitError{code: exitUsage, message: err.Error(), cause: err, hint: fmt.Sprintf("\"failoverd backup ls %s\" lists them", product)}
+	case errors.As(err, &ambiguous):
+		return &exitError{code: exitRefused, message: err.Error(), cause: err, hint: fmt.Sprintf("nothing was started. Say which one you mean: "+
+			"--timeline %d or --timeline %d. \"failoverd backup ls %s\" shows where they part", ambiguous.Other, ambiguous.Current, product)}
+	case errors.As(err, &short) && short.Until.After(m.Point) && !r.member:
+		return &exitError{code: exitRefused, message: err.Error(), cause: err, hint: fmt.Sprintf("nothing was started. --to-time %s restores "+
+			"all that the log holds before that. If a dump service runs, \"failoverd status %s\" shows when a restore reaches further",
+			short.Until.UTC().Format(time.RFC3339Nano), product)}
 	case errors.Is(err, restore.ErrDiverged):
 		hint := "--include-diverged restores it all the same; without --snapshot the newest good one is taken"
 		if r.member {
@@ -32,7 +44,7 @@ func (c *cli) noChoice(err error, product string, m snapshot.Manifest, r restore
 		}
 		return &exitError{code: exitRefused, message: fmt.Sprintf("%s holds an unfinished restore of snapshot %s, which no store has any more",
 			r.into+r.dir, gone.ID), hint: hint}
-	case m.ID != "" && (errors.Is(err, binlog.ErrHistory) || errors.Is(err, snapshot.ErrDamaged)):
+	case m.ID != "" && (errors.Is(err, binlog.ErrHistory) || errors.Is(err, restore.ErrUnreadable) || errors.Is(err, snapshot.ErrDamaged)):
 		return &exitError{code: exitRefused, message: err.Error(), cause: err,
 			hint: fmt.Sprintf("nothing was started. \"failoverd backup restore %s --snapshot %s …\" restores what was there at %s, "+
 				"and nothing after it", product, m.ID, at(m.Point))}

@@ -29,6 +29,9 @@ type restoreFlags struct {
 	until              time.Time
 	gtids              topology.GTIDSet
 	only               []snapshot.TableID
+	before             string
+	stop               topology.GTIDSet // of before
+	timeline           uint64
 	output             format
 	member             bool // the server is one of a chain, whose watchers take it in
 }
@@ -62,6 +65,14 @@ func (r *restoreFlags) parse() (err error) {
 			return errors.New("--to-gtid is empty")
 		}
 	}
+	if r.before != "" {
+		if r.stop, err = topology.ParseGTIDSet(r.before); err != nil {
+			return fmt.Errorf("--before: %w", err)
+		}
+		if r.stop.Count() != 1 {
+			return fmt.Errorf("--before %q is not one GTID, as \"failoverd backup log\" prints it", r.before)
+		}
+	}
 	for _, text := range r.tables {
 		database, name, ok := strings.Cut(text, ".")
 		if !ok || database == "" || name == "" {
@@ -69,7 +80,7 @@ func (r *restoreFlags) parse() (err error) {
 		}
 		r.only = append(r.only, snapshot.TableID{Database: database, Name: name})
 	}
-	if len(r.only) > 0 && (r.toTime != "" || r.toGTID != "") {
+	if len(r.only) > 0 && (r.toTime != "" || r.toGTID != "" || r.before != "") {
 		return errors.New("--table cannot be used with --to-time or --to-gtid: single tables are restored as a snapshot has them")
 	}
 	return nil
@@ -97,8 +108,8 @@ func moment(text string, now time.Time) (time.Time, error) {
 
 // wanted returns the snapshot and the point in time that the flags ask for.
 func (r restoreFlags) wanted() restore.Wanted {
-	return restore.Wanted{Snapshot: r.id, ToTime: r.until, ToGTIDs: r.gtids, IncludeDiverged: r.diverged,
-		SnapshotOnly: len(r.only) > 0 || r.id != "" && r.toTime == "" && r.toGTID == ""}
+	return restore.Wanted{Snapshot: r.id, ToTime: r.until, ToGTIDs: r.gtids, Before: r.stop, Timeline: r.timeline, IncludeDiverged: r.diverged,
+		SnapshotOnly: len(r.only) > 0 || r.id != "" && r.toTime == "" && r.toGTID == "" && r.before == ""}
 }
 
 // intoConfig is the server of --into, and the account for it.

@@ -13,6 +13,7 @@ type restoreOutput struct {
 	Snapshot string    `json:"snapshot"`
 	Store    string    `json:"store"`
 	Point    time.Time `json:"point"`
+	Timeline uint64    `json:"timeline"`
 	restore.Result
 	Ms     int64  `json:"ms"`
 	Server string `json:"server"` // host:port, or the directory
@@ -23,17 +24,24 @@ func (c *cli) sayPlan(choice restore.Choice) {
 	m, h := choice.Manifest, choice.History
 	c.printf("snapshot %s from store %s: %s rows, %s, as of %s\n", c.paint(console.Bold, m.ID), choice.From.Name, groupText(m.Totals.Rows),
 		console.Size(m.Totals.Bytes), at(m.Point))
+	c.say("", "following "+timelineText(choice.Timeline))
 	for _, w := range m.Warnings { // before hours of loading, and again at the end
 		c.say("  note: ", "of the snapshot: "+w)
 	}
 	if h == nil {
 		return
 	}
+	for _, err := range h.Skipped {
+		c.say("warning: ", err.Error())
+	}
 	if h.GTIDs.Empty() {
 		c.println("no later changes are needed")
 	} else {
 		c.printf("then %s, %s of binary log, the last committed at %s\n", several(int(h.GTIDs.Count()), "transaction"),
 			console.Size(h.Bytes), at(h.Last))
+	}
+	if !h.Until.IsZero() && h.Until.After(h.Last) {
+		c.printf("nothing else was committed until %s\n", at(h.Until))
 	}
 	if !h.LeftOut.Empty() {
 		c.sayf(c.paint(console.Warn, "left out")+": ", "%s did not survive a promotion; --include-diverged takes them", h.LeftOut)

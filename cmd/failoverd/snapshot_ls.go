@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,7 +26,8 @@ func (c *cli) snapshotLsCommand() *cobra.Command {
 the list if and only if all of it was stored. It asks the stores, not the watchers.
 
 READ is what was read from the server for it, STORED what was added to the store. A
-diverged one holds transactions that no surviving server has.`,
+diverged one holds transactions that no surviving server has. If there is more than one
+timeline, each has a list of its own, under its parent and its fork.`,
 		Example: `  failoverd backup ls shop
   failoverd backup ls shop --store s3://example-backups/shop?region=eu-central-1`,
 		Args: cobra.ExactArgs(1),
@@ -45,7 +47,7 @@ diverged one holds transactions that no surviving server has.`,
 			if output != asTable {
 				list := []listed{}
 				for _, h := range held {
-					list = append(list, listed{backup.Summarize(h.Manifest, c.now()), h.GTIDs.String(), h.Server, h.Places})
+					list = append(list, listed{backup.Summarize(h.Manifest, c.now()), h.GTIDs.String(), h.Server, h.Places, h.Timeline})
 				}
 				return c.encode(output, list)
 			}
@@ -53,7 +55,11 @@ diverged one holds transactions that no surviving server has.`,
 				c.printf("no snapshots of %s yet\n", args[0])
 				return nil
 			}
-			c.printHeld(held)
+			timelines, err := repository.Timelines(ctx)
+			if err != nil {
+				timelines = snapshot.Timelines{{Number: snapshot.FirstTimeline}} // errs has the reason
+			}
+			c.printTimelines(timelines, held)
 			return nil
 		}),
 	}
@@ -65,9 +71,45 @@ diverged one holds transactions that no surviving server has.`,
 // listed is a snapshot as ls shows it to programs.
 type listed struct {
 	wire.Copy
-	GTIDs  string   `json:"gtids"`
-	Server string   `json:"server"`
-	Stores []string `json:"stores"`
+	GTIDs    string   `json:"gtids"`
+	Server   string   `json:"server"`
+	Stores   []string `json:"stores"`
+	Timeline uint64   `json:"timeline"`
+}
+
+// printTimelines lists the snapshots of each timeline, the current one last.
+func (c *cli) printTimelines(timelines snapshot.Timelines, held []snapshot.StoredSnapshot) {
+	if len(timelines) == 1 {
+		c.printHeld(held)
+		return
+	}
+	for i, t := range timelines {
+		text := timelineText(t)
+		if i > 0 {
+			c.println()
+			text += ": " + t.Why
+		}
+		if i == len(timelines)-1 {
+			text = "current: " + text
+		}
+		c.say("", text)
+		if on := slices.DeleteFunc(slices.Clone(held), func(h snapshot.StoredSnapshot) bool { return h.Timeline != t.Number }); len(on) > 0 {
+			c.printHeld(on)
+		} else {
+			c.println("no snapshots")
+		}
+	}
+}
+
+// timelineText names a timeline, its parent and its fork.
+func timelineText(t snapshot.Timeline) string {
+	switch {
+	case t.Began.IsZero():
+		return fmt.Sprintf("timeline %d", t.Number)
+	case t.Parent == 0:
+		return fmt.Sprintf("timeline %d, which began at %s and shares nothing with earlier ones", t.Number, at(t.Began))
+	}
+	return fmt.Sprintf("timeline %d, which began at %s and forks from timeline %d after %s", t.Number, at(t.Began), t.Parent, t.Fork)
 }
 
 func (c *cli) printHeld(held []snapshot.StoredSnapshot) {
@@ -130,7 +172,7 @@ func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest) {
 	for _, row := range [][2]string{
 		{"snapshot", m.ID + " (" + kind + ")"}, {"in store", place.Name},
 		{"data as of", at(m.Point) + ", " + console.Age(c.now().Sub(m.Point).Milliseconds()) + " ago"},
-		{"server", fmt.Sprintf("%s (%s), MySQL %s, epoch %d", m.Server, m.UUID, m.Version, m.Epoch)},
+		{"server", fmt.Sprintf("%s (%s), MySQL %s, timeline %d, epoch %d", m.Server, m.UUID, m.Version, m.Timeline, m.Epoch)},
 		{"taken in", console.Took(m.Finished.Sub(m.Started).Milliseconds()) + ", the applier was stopped for " + console.Took(m.StallMs)},
 		{"holds", fmt.Sprintf("%s rows, %s in %s; read %s, stored %s", groupText(m.Totals.Rows), console.Size(m.Totals.Bytes),
 			several(m.Totals.Tables, "table"), console.Size(m.Totals.ReadBytes), console.Size(m.Totals.StoredBytes))},

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
@@ -21,10 +22,14 @@ func (c *Client) Status(ctx context.Context, local bool) (Status, error) {
 // StatusOf is like Status, but returns only the products that match the filter.
 func (c *Client) StatusOf(ctx context.Context, local bool, wanted Filter) (Status, error) {
 	query := wanted.query()
+	var out Status
+	asked := exchange{method: http.MethodGet, out: &out, leaderless: new(string)} // a watcher that is cut off is not the last word
 	if local {
 		query.Set("local", "1")
+		asked.leaderless = nil
 	}
-	out, err := get[Status](ctx, c, "/v1/status", query)
+	asked.path = strings.TrimSuffix("/v1/status?"+query.Encode(), "?")
+	err := c.do(ctx, asked)
 	out.Products = slices.DeleteFunc(out.Products, func(p Product) bool { return !wanted.MatchesName(p.Name) || !wanted.MatchesState(p) })
 	return out, err
 }

@@ -18,6 +18,8 @@ type Timing struct {
 	// Failures is how many attempts failed since the last good one, Failed when the latest of them did.
 	Failures int
 	Failed   time.Time
+	// Needed is when it turned out that a restore falls short until there is a new snapshot; zero if it does not.
+	Needed time.Time
 	// Ordered says that a person asked for one.
 	Ordered bool
 	// Wait and Acks are the leader's, see Orders.
@@ -28,14 +30,14 @@ type Timing struct {
 // Due says whether a snapshot is to begin now, and if one is due and may not, why.
 func Due(t Timing) (begin bool, why string) {
 	switch {
-	case !t.Ordered && !t.missing():
+	case !t.Ordered && !t.missing() && !t.urgent():
 		return false, ""
 	case t.Wait != "":
 		return false, t.Wait
 	case !t.Ordered && t.Now.Before(t.Failed.Add(pauseAfter(t.Failures, t.Every))):
 		return false, "the last attempt failed, retrying in " + t.Failed.Add(pauseAfter(t.Failures, t.Every)).Sub(t.Now).
 			Round(time.Second).String()
-	case !t.Ordered && t.Acks && !t.Newest.IsZero() && t.Now.Sub(t.Newest) < 2*t.Every:
+	case !t.Ordered && !t.urgent() && t.Acks && !t.Newest.IsZero() && t.Now.Sub(t.Newest) < 2*t.Every:
 		// An acker is spared, but not without limit: it may remain one for days.
 		return false, "the server acknowledges commits"
 	}
@@ -70,6 +72,9 @@ func RefillDue(t RefillTiming) bool {
 	}
 	return !t.Now.Before(t.Failed.Add(pauseAfter(t.Failures, refillPause)))
 }
+
+// urgent says whether no snapshot has begun since one was needed.
+func (t Timing) urgent() bool { return t.Newest.Before(t.Needed) }
 
 // missing says whether the present interval has no snapshot yet. One from the future
 // was taken while a clock was wrong and stands for nothing.

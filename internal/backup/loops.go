@@ -37,7 +37,13 @@ func (s *Service) due(now time.Time) (begin bool, why string, order uint64) {
 	if s.orders.Take > s.done {
 		order = s.orders.Take
 	}
-	t := Timing{Product: s.config.Product, Every: s.config.Every, Now: now, Failures: s.failures, Failed: s.failedAt, Ordered: order != 0,
+	if why := s.shortfallLocked(); why != s.need { // one reason starts one snapshot
+		if s.need, s.needed = why, (time.Time{}); why != "" {
+			s.needed = now
+			s.config.Logger.Warn("a snapshot is needed at once", "why", why)
+		}
+	}
+	t := Timing{Needed: s.needed, Product: s.config.Product, Every: s.config.Every, Now: now, Failures: s.failures, Failed: s.failedAt, Ordered: order != 0,
 		Wait: wait, Acks: s.orders.Acks && now.Sub(s.heard) < waitRequestTimeout}
 	if s.survey.Newest != nil {
 		t.Newest = s.survey.Newest.Started
@@ -49,11 +55,34 @@ func (s *Service) due(now time.Time) (begin bool, why string, order uint64) {
 	return begin, why, order
 }
 
+// shortfallLocked says why a restore falls short until there is a new snapshot, empty if it does not.
+func (s *Service) shortfallLocked() string {
+	newest := s.survey.Newest
+	if newest == nil {
+		return ""
+	}
+	if s.orders.Epoch != 0 && s.orders.Epoch < newest.Epoch {
+		return "the watchers are new"
+	}
+	for _, store := range s.config.Stores {
+		log, base := s.ships[store].Shipped, s.survey.Bases[store]
+		switch {
+		case log.Timeline.Number != 0 && newest.Timeline != log.Timeline.Number:
+			return fmt.Sprintf("timeline %d has no snapshot", log.Timeline.Number)
+		case !newest.GTIDs.Contains(log.Run.Needs) || !newest.Diverged.Empty() && base != nil && !base.GTIDs.Contains(log.Run.Needs):
+			return "the binary log goes on after " + log.Run.Needs.String()
+		case base != nil && base.Damage != "":
+			return base.Damage
+		}
+	}
+	return ""
+}
+
 func (s *Service) task() TakeOptions {
-	t := TakeOptions{Epoch: s.epoch()}
+	t := TakeOptions{Chain: s.chain()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.Full, t.DisabledEvents = s.survey.Newest == nil, s.orders.DisabledEvents
+	t.Full, t.DisabledEvents, t.Empty = s.survey.Newest == nil, s.orders.DisabledEvents, s.orders.Empty
 	if s.config.ScrubEvery > 0 {
 		t.Full, _ = snapshot.FullDue(s.survey.Newest, s.config.ScrubEvery, time.Now())
 	}
@@ -71,6 +100,7 @@ func (s *Service) takeOne(ctx context.Context, order uint64) {
 	var gaveWay yielded
 	switch {
 	case err == nil:
+		s.surveyStores(ctx) // the recovery point may depend on it
 		s.took(m, order)
 	case errors.As(context.Cause(ctx), &gaveWay):
 		s.config.Logger.Info("snapshot interrupted", "why", gaveWay.why)
@@ -147,7 +177,7 @@ func (s *Service) answerLocked(order uint64, why string) {
 // tending looks after the stores, after each snapshot and every minute.
 func (s *Service) tending(ctx context.Context) {
 	for failing := false; ctx.Err() == nil; {
-		if err := s.config.Work.Tend(ctx); err != nil && ctx.Err() == nil {
+		if err := s.config.Work.Tend(ctx, s.chain()); err != nil && ctx.Err() == nil {
 			if !failing {
 				s.config.Logger.Warn("maintenance of the stores failed", "error", err)
 			}
@@ -256,10 +286,7 @@ const shipTimeout = time.Minute
 // ship ships the binary log to a store, and retries after a failure.
 func (s *Service) ship(ctx context.Context, store string) {
 	for ; ctx.Err() == nil; retry.Sleep(ctx, 5*beat) {
-		if s.epoch() == 0 {
-			continue
-		}
-		err := s.config.Work.Ship(ctx, store, s.epoch, func(until time.Time, gap string) { s.shipped(store, until, gap) })
+		err := s.config.Work.Ship(ctx, store, s.chain, func(now Shipped) { s.shipped(store, now) })
 		if ctx.Err() != nil {
 			return
 		}
@@ -270,12 +297,17 @@ func (s *Service) ship(ctx context.Context, store string) {
 	}
 }
 
-func (s *Service) shipped(store string, until time.Time, gap string) {
+func (s *Service) shipped(store string, now Shipped) {
 	s.mu.Lock()
-	ship := s.ships[store]
+	ship, t := s.ships[store], now.Timeline
+	forked := t.Number != ship.Timeline.Number && store == s.config.Stores[0] && s.survey.Newest != nil && s.survey.Newest.Timeline != t.Number
+	_, gap := recoveryPoint(s.survey.Bases[store], now)
 	noted, err, since, isNew := ship.noted, ship.err, ship.since, gap != "" && gap != ship.gap
-	*ship = shipping{until: until, gap: gap}
+	*ship = shipping{Shipped: now, gap: gap}
 	s.mu.Unlock()
+	if forked && t.Why != "" {
+		s.note(wire.Event{What: "ship", Outcome: "done", Why: fmt.Sprintf("timeline %d of the backups begins: %s", t.Number, t.Why)})
+	}
 	if isNew {
 		s.config.Logger.Warn("binary log has a gap", "store", store, "gap", gap)
 		s.note(wire.Event{What: "ship", Outcome: "failed: there is a gap before what is shipped now: " + gap, Why: "to " + store})

@@ -13,7 +13,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
@@ -44,12 +43,13 @@ type Runner struct {
 	ShipBytes      int
 	Logger         hclog.Logger
 
-	mu      sync.Mutex
-	cuts    []snapshot.Cut  // by epoch, as the leader told
-	put     map[string]bool // place and epoch of those that are in a store
-	swept   map[string]time.Time
-	marks   map[string]*snapshot.Marks
-	damaged map[string]bool // place and ID of snapshots in which a scrub found damage
+	placing placing
+
+	mu        sync.Mutex
+	logDamage map[string]damagedLog // by place
+	swept     map[string]time.Time
+	marks     map[string]*snapshot.Marks
+	damaged   map[string]bool // place and ID of snapshots in which a scrub found damage
 }
 
 // sweepEvery is how often a store is swept: it lists everything that is in it.
@@ -62,9 +62,13 @@ func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Pro
 		return snapshot.Manifest{}, err
 	}
 	defer release()
+	placed, err := c.place(ctx, t.Chain, false)
+	if err != nil {
+		return snapshot.Manifest{}, err
+	}
 	var failures []string
 	for _, p := range c.Repository.Places {
-		m, err := c.takeInto(ctx, p, t, tell)
+		m, err := c.takeInto(ctx, p, t, placed, tell)
 		if err == nil || ctx.Err() != nil {
 			return m, err
 		}
@@ -76,22 +80,23 @@ func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Pro
 	return snapshot.Manifest{}, errors.New(strings.Join(failures, "; "))
 }
 
-func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOptions,
+func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOptions, placed binlog.Placement,
 	tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	manifests, errs := c.Repository.ListIn(ctx, p)
 	if len(manifests) == 0 && len(errs) > 0 {
 		return snapshot.Manifest{}, errs[0]
 	}
-	cuts, err := c.cutsFor(ctx, p)
+	line, err := c.enter(ctx, p, placed)
 	if err != nil {
 		return snapshot.Manifest{}, err
 	}
+	manifests = slices.DeleteFunc(manifests, func(m snapshot.Manifest) bool { return !line.Holds(m) })
 	r := snapshot.TakeRequest{Source: c.Source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
-		Epoch: t.Epoch, Server: c.Server, Workers: c.Workers,
+		Timeline: line.Last().Number, Epoch: placed.Epoch, Server: c.Server, Workers: c.Workers,
 		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.parentIn(p, manifests), Changes: c.Changes, Full: t.Full,
 		DisabledEvents: t.DisabledEvents,
-		Diverged: func(_ context.Context, point topology.GTIDSet) (topology.GTIDSet, error) {
-			return snapshot.Diverged(cuts, t.Epoch, point), nil
+		Diverged: func(point snapshot.About) topology.GTIDSet {
+			return diverged(line.Last(), placed.Epoch, point, t.Empty, manifests)
 		}}
 	if r.Parent != nil { // it stays until what refers to its data is there
 		lease, err := snapshot.Hold(ctx, p.Store, c.Repository.Product, r.Parent.ID, "the next snapshot")
@@ -115,35 +120,15 @@ func (c *Runner) parentIn(p snapshot.NamedStore, manifests []snapshot.Manifest) 
 	return nil
 }
 
-// cutsFor returns the ends of earlier epochs, from the store and from the leader.
-func (c *Runner) cutsFor(ctx context.Context, p snapshot.NamedStore) ([]snapshot.Cut, error) {
-	cuts, err := snapshot.Cuts(ctx, p.Store, c.Repository.Product)
-	if err != nil {
-		return nil, err
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, cut := range c.cuts {
-		if !slices.ContainsFunc(cuts, func(old snapshot.Cut) bool { return old.Epoch == cut.Epoch }) {
-			cuts = append(cuts, cut)
-		}
-	}
-	slices.SortFunc(cuts, func(a, b snapshot.Cut) int { return int(a.Epoch) - int(b.Epoch) })
-	return cuts, nil
-}
-
-// Cut implements Operations.
-func (c *Runner) Cut(cuts []snapshot.Cut) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.cuts = append(c.cuts, cuts...)
-}
-
 // Tend implements Operations.
-func (c *Runner) Tend(ctx context.Context) error {
+func (c *Runner) Tend(ctx context.Context, chain binlog.Chain) error {
 	var failures []string
+	timelines, err := c.timelines(ctx, chain)
+	if err != nil {
+		return err
+	}
 	for _, p := range c.Repository.Places {
-		if err := c.tendOne(ctx, p); err != nil {
+		if err := c.tendOne(ctx, p, timelines); err != nil {
 			failures = append(failures, fmt.Sprintf("store %s: %v", p.Name, err))
 		}
 		if ctx.Err() != nil {
@@ -156,8 +141,8 @@ func (c *Runner) Tend(ctx context.Context) error {
 	return nil
 }
 
-func (c *Runner) tendOne(ctx context.Context, p snapshot.NamedStore) error {
-	if err := c.putCuts(ctx, p); err != nil {
+func (c *Runner) tendOne(ctx context.Context, p snapshot.NamedStore, timelines snapshot.Timelines) error {
+	if err := snapshot.PutTimelines(ctx, p.Store, c.Repository.Product, timelines); err != nil {
 		return err
 	}
 	err := c.Repository.Fill(ctx, p, c.Retention, func(id, from string, took time.Duration) {
@@ -167,32 +152,6 @@ func (c *Runner) tendOne(ctx context.Context, p snapshot.NamedStore) error {
 		return err
 	}
 	return c.sweep(ctx, p)
-}
-
-// putCuts writes where epochs ended, before anything that follows from it is restored.
-func (c *Runner) putCuts(ctx context.Context, p snapshot.NamedStore) error {
-	c.mu.Lock()
-	cuts := slices.Clone(c.cuts)
-	c.mu.Unlock()
-	for _, cut := range cuts {
-		key := fmt.Sprintf("%s %d", p.Name, cut.Epoch)
-		c.mu.Lock()
-		done := c.put[key]
-		c.mu.Unlock()
-		if done {
-			continue
-		}
-		if err := snapshot.PutCut(ctx, p.Store, c.Repository.Product, cut); err != nil {
-			return err
-		}
-		c.mu.Lock()
-		if c.put == nil {
-			c.put = map[string]bool{}
-		}
-		c.put[key] = true
-		c.mu.Unlock()
-	}
-	return nil
 }
 
 // sweep removes what has expired, now and then.
@@ -282,37 +241,4 @@ func (c *Runner) Scrub(ctx context.Context) error {
 		return errors.New(strings.Join(failures, "; "))
 	}
 	return nil
-}
-
-// firstSnapshot lists the snapshots of a store. One that has neither any nor a binary log is
-// waited for: the log must begin where the first snapshot ends, and that may be on its way.
-func (c *Runner) firstSnapshot(ctx context.Context, p snapshot.NamedStore) ([]snapshot.Manifest, error) {
-	for {
-		manifests, errs := c.Repository.ListIn(ctx, p)
-		if len(errs) > 0 || len(manifests) > 0 {
-			return manifests, errors.Join(errs...)
-		}
-		if segments, err := binlog.Segments(ctx, p.Store, c.Repository.Product); err != nil || len(segments) > 0 {
-			return nil, err
-		}
-		if !retry.Sleep(ctx, beat) {
-			return nil, context.Cause(ctx)
-		}
-	}
-}
-
-// Ship implements Operations.
-func (c *Runner) Ship(ctx context.Context, store string, epoch func() uint64, tell func(until time.Time, gap string)) error {
-	p := c.Repository.Place(store)
-	manifests, err := c.firstSnapshot(ctx, p)
-	if err != nil {
-		return err
-	}
-	r := binlog.ShipRequest{Log: c.Log, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product, Epoch: epoch,
-		Every: c.ShipEvery, Bytes: c.ShipBytes,
-		Report: func(s binlog.Shipped) { tell(s.Until, s.Gap) }}
-	if len(manifests) > 0 {
-		r.Start = &manifests[0].GTIDs
-	}
-	return binlog.Ship(ctx, r)
 }

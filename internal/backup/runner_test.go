@@ -82,19 +82,17 @@ func TestARunnerBringsWhatAStoreLacksAndWhereEpochsEnded(t *testing.T) {
 	now := time.Now().UTC()
 	young := storeEmpty(t, d, near, now.Add(-time.Hour))
 	ancient := storeEmpty(t, d, near, now.Add(-365*24*time.Hour))
-	runner := &Runner{Repository: d, Retention: snapshot.DefaultRetention, Logger: hclog.NewNullLogger()}
+	runner := &Runner{Repository: d, Log: &followed{}, Retention: snapshot.DefaultRetention, Logger: hclog.NewNullLogger()}
 	cut := snapshot.Cut{Epoch: 2, UUID: "3e11fa47-71ca-11e1-9e33-c80aa9429562"}
-	runner.Cut([]snapshot.Cut{cut})
-	require.NoError(t, runner.Tend(t.Context()))
+	require.NoError(t, runner.Tend(t.Context(), binlog.Chain{Watched: true, Epoch: 2, Cuts: []snapshot.Cut{cut}}))
 	for _, store := range []object.Store{near, far} {
 		m, err := snapshot.Load(t.Context(), store, d.Codec, d.Product, young.ID)
 		require.NoError(t, err)
 		_, err = snapshot.LoadCatalog(t.Context(), store, d.Codec, m)
 		require.NoError(t, err, "its data is there too")
-		cuts, err := snapshot.Cuts(t.Context(), store, d.Product)
+		timelines, err := (&snapshot.Repository{Product: d.Product}).TimelinesIn(t.Context(), snapshot.NamedStore{Store: store})
 		require.NoError(t, err)
-		require.Len(t, cuts, 1)
-		assert.Equal(t, cut.Epoch, cuts[0].Epoch)
+		assert.Equal(t, []snapshot.Cut{cut}, timelines.Current().Cuts)
 		_, err = snapshot.Load(t.Context(), store, d.Codec, d.Product, ancient.ID)
 		assert.ErrorIs(t, err, object.ErrNotFound, "it had expired")
 	}
@@ -119,7 +117,7 @@ func TestTheBinaryLogBeginsWhereTheFirstSnapshotEnds(t *testing.T) {
 	ship := func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
-		return runner.Ship(ctx, "near", func() uint64 { return 1 }, func(time.Time, string) {})
+		return runner.Ship(ctx, "near", func() binlog.Chain { return binlog.Chain{} }, func(Shipped) {})
 	}
 	require.ErrorIs(t, ship(), context.DeadlineExceeded)
 	assert.Nil(t, log.without, "the first snapshot is still being taken: what is committed meanwhile would be in neither")

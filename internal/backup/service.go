@@ -15,6 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Service schedules the backups of one product: snapshots, binary log shipping and the maintenance of the stores. It decides
@@ -47,8 +49,11 @@ type Service struct {
 	refilling             refilling
 	ships                 map[string]*shipping
 	events                []wire.Event
-	cut                   uint64        // the highest epoch of the cuts that were passed on
-	tend                  chan struct{} // wakes the loop that tends the stores
+	cuts                  []snapshot.Cut // as the leader told them
+	// needed is as in Timing, and need its reason.
+	needed time.Time
+	need   string
+	tend   chan struct{} // wakes the loop that tends the stores
 }
 
 // ServiceConfig holds the schedule of a Service and its dependencies.
@@ -86,14 +91,12 @@ var ErrNotNow = errors.New("no snapshot is taken now")
 
 // Operations is the work that a Service schedules. Each method returns soon after its context ends.
 type Operations interface {
-	// Cut tells where earlier epochs ended; Tend brings that to the stores.
-	Cut(cuts []snapshot.Cut)
 	// Survey says what the stores hold. A store that does not answer is in it with its error.
 	Survey(ctx context.Context) Survey
 	// Take takes a snapshot and stores it in the first store that takes it.
 	Take(ctx context.Context, t TakeOptions, tell func(snapshot.Progress)) (snapshot.Manifest, error)
-	// Tend brings the further stores up to date, and removes what is no longer kept.
-	Tend(ctx context.Context) error
+	// Tend writes the chain's promotions, brings the further stores up to date, and removes what is no longer kept.
+	Tend(ctx context.Context, chain binlog.Chain) error
 	// Drill restores the newest snapshot on a scratch server and compares. The error says
 	// why there is no outcome; what the drill found is in the note.
 	Drill(ctx context.Context) (wire.DrillNote, error)
@@ -102,14 +105,15 @@ type Operations interface {
 	// Refill restores the newest snapshot and the binary log after it into a server of the chain, which must be empty or hold an
 	// unfinished restore. It reports its progress to tell.
 	Refill(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult, error)
-	// Ship ships the binary log to a store until ctx ends or it cannot go on. It tells
-	// until when the store has all of it, and what is missing before, if anything is.
-	Ship(ctx context.Context, store string, epoch func() uint64, tell func(until time.Time, gap string)) error
+	// Ship ships the binary log to a store until ctx ends or it cannot go on. It tells how far it is.
+	Ship(ctx context.Context, store string, chain func() binlog.Chain, tell func(Shipped)) error
 }
 
 // TakeOptions are the settings of one snapshot.
 type TakeOptions struct {
-	Epoch uint64
+	binlog.Chain
+	// Empty is as in Orders.
+	Empty topology.GTIDSet
 	// Full says that everything is read again.
 	Full bool
 	// DisabledEvents are as in Orders, nil while the leader has not been heard.
@@ -121,16 +125,17 @@ type Survey struct {
 	// Newest is the newest whole snapshot in any store, nil without one.
 	Newest *snapshot.Manifest
 	Stores []wire.StoreReport // their ages are as of At
-	Drill  *wire.DrillNote
-	Days   []wire.Day
-	At     time.Time
+	// Bases are the newest good snapshots of the current history, by store.
+	Bases map[string]*Base
+	Drill *wire.DrillNote
+	Days  []wire.Day
+	At    time.Time
 }
 
 // shipping is the state of binary log shipping to one store.
 type shipping struct {
-	// until is until when the store has all of the log; zero: not known.
-	until time.Time
-	gap   string
+	Shipped
+	gap   string // that the history has
 	err   string
 	since time.Time // since when it fails
 	noted bool      // its failing is in the history
@@ -160,9 +165,15 @@ func NewService(c ServiceConfig) *Service {
 
 // Run works until ctx ends.
 func (s *Service) Run(ctx context.Context) {
+	var raw [8]byte
+	_, _ = rand.Read(raw[:]) // never fails (documentation of crypto/rand)
+	instance := hex.EncodeToString(raw[:])
 	s.surveyStores(ctx)
+	if s.config.Leader != nil { // before the first decision on the timeline
+		_ = s.exchange(ctx, instance)
+	}
 	var loops sync.WaitGroup
-	loops.Go(func() { s.report(ctx) })
+	loops.Go(func() { s.report(ctx, instance) })
 	loops.Go(func() { s.take(ctx) })
 	loops.Go(func() { s.tending(ctx) })
 	loops.Go(func() { s.testBackups(ctx) })
@@ -192,17 +203,14 @@ func (s *Service) Once(ctx context.Context) (snapshot.Manifest, error) {
 	if err != nil {
 		return m, err
 	}
-	return m, s.config.Work.Tend(ctx)
+	return m, s.config.Work.Tend(ctx, s.chain())
 }
 
 // report tells the leader once a second how things are.
-func (s *Service) report(ctx context.Context) {
+func (s *Service) report(ctx context.Context, instance string) {
 	if s.config.Leader == nil {
 		return
 	}
-	var raw [8]byte
-	_, _ = rand.Read(raw[:]) // never fails (documentation of crypto/rand)
-	instance := hex.EncodeToString(raw[:])
 	for away := false; ctx.Err() == nil; {
 		err := s.exchange(ctx, instance)
 		switch {
@@ -249,8 +257,14 @@ func (s *Service) exchange(ctx context.Context, instance string) error {
 	case err != nil:
 		return err
 	default:
+		if orders.Epoch < s.orders.Epoch { // the next report asks for their cuts
+			s.cuts = nil
+		}
 		s.refused, s.orders, s.heard = "", orders, time.Now()
-		s.cutLocked(orders.Cuts)
+		if len(orders.Cuts) > 0 { // until they are stored, a restore knows nothing of them
+			s.cuts = snapshot.MergeCuts(s.cuts, orders.Cuts)
+			s.wake()
+		}
 	}
 	if why := s.yieldLocked(); why != "" && s.cancel != nil {
 		s.cancel(yielded{why})
@@ -261,23 +275,10 @@ func (s *Service) exchange(ctx context.Context, instance string) error {
 // yieldLocked says why a snapshot that runs is to be given up, empty when it is not. A
 // promotion may be over before the leader is heard again: the epoch tells of it.
 func (s *Service) yieldLocked() string {
-	if why := s.waitLocked(); why != "" || s.orders.Epoch <= s.taking {
+	if why := s.waitLocked(); why != "" || s.taking == 0 || s.orders.Epoch <= s.taking {
 		return why
 	}
 	return fmt.Sprintf("another server became the master meanwhile (epoch %d)", s.orders.Epoch)
-}
-
-// cutLocked passes on what is new, and has it stored at once: until then a restore
-// knows nothing of it.
-func (s *Service) cutLocked(cuts []snapshot.Cut) {
-	if len(cuts) == 0 {
-		return
-	}
-	s.config.Work.Cut(cuts)
-	for _, c := range cuts {
-		s.cut = max(s.cut, c.Epoch)
-	}
-	s.wake()
 }
 
 // wake has the stores tended now.
@@ -310,20 +311,11 @@ func (s *Service) waitLocked() string {
 	return ""
 }
 
-// epoch is the chain's last known epoch. Before the leader has said one, it is that of the newest snapshot; 0 when
-// neither is known.
-func (s *Service) epoch() uint64 {
+// chain returns what the leader has said of the chain.
+func (s *Service) chain() binlog.Chain {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch {
-	case s.orders.Epoch != 0:
-		return s.orders.Epoch
-	case s.survey.Newest != nil:
-		return s.survey.Newest.Epoch
-	case s.config.Leader == nil:
-		return 1
-	}
-	return 0
+	return binlog.Chain{Watched: s.config.Leader != nil, Epoch: s.orders.Epoch, Cuts: s.cuts, Wait: s.waitLocked()}
 }
 
 // Report returns the present status of the service.
@@ -332,12 +324,15 @@ func (s *Service) Report(now time.Time) wire.Report {
 	defer s.mu.Unlock()
 	r := wire.Report{Server: s.config.Server, EveryMs: s.config.Every.Milliseconds(), Waiting: s.waiting, Failing: s.failing,
 		Drilling: s.drilling,
-		Cut:      s.cut, Done: s.done, DoneWhy: s.doneWhy, Stores: []wire.StoreReport{},
+		Done:     s.done, DoneWhy: s.doneWhy, Stores: []wire.StoreReport{},
 		NextMs: Slot(s.config.Product, s.config.Every, now).Add(s.config.Every).Sub(now).Milliseconds()}
 	if s.failing != "" {
 		r.FailingMs = now.Sub(s.failedFirst).Milliseconds()
 	}
 	r.Days = s.survey.Days
+	if len(s.cuts) > 0 {
+		r.Cut = s.cuts[len(s.cuts)-1].Epoch
+	}
 	if m := s.survey.Newest; m != nil {
 		newest := Summarize(*m, now)
 		r.Newest = &newest
@@ -356,9 +351,10 @@ func (s *Service) Report(now time.Time) wire.Report {
 		}
 		store.ShippedMs = -1
 		if ship := s.ships[store.Name]; ship != nil && s.config.Ship {
-			store.ShipError, store.Gap = ship.err, ship.gap
-			if !ship.until.IsZero() {
-				store.ShippedMs = max(0, now.Sub(ship.until).Milliseconds())
+			var point time.Time
+			point, store.Gap = recoveryPoint(s.survey.Bases[store.Name], ship.Shipped)
+			if store.ShipError = ship.err; !point.IsZero() {
+				store.ShippedMs = max(0, now.Sub(point).Milliseconds())
 			}
 		}
 		r.Stores = append(r.Stores, store)

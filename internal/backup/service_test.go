@@ -17,6 +17,8 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // fakeWork takes snapshots that last a while.
@@ -39,7 +41,7 @@ type worked struct {
 	drills    int
 	drillNote wire.DrillNote
 	shipError error
-	gap       string
+	run       binlog.Run
 	drifted   []snapshot.TableID
 	ships     int
 	storeAway bool
@@ -56,7 +58,7 @@ func (w *fakeWork) Survey(context.Context) Survey {
 	s := Survey{Newest: w.before, Stores: []wire.StoreReport{{Name: "s3", AgeMs: 0}}}
 	if len(w.taken) > 0 {
 		newest := w.taken[len(w.taken)-1]
-		s.Newest = &newest
+		s.Newest, s.Bases = &newest, map[string]*Base{"s3": {GTIDs: newest.GTIDs, Point: newest.Point}}
 	}
 	return s
 }
@@ -87,7 +89,7 @@ func (w *fakeWork) Take(ctx context.Context, t TakeOptions, tell func(snapshot.P
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m := snapshot.Manifest{ID: snapshot.NewID(started, t.Epoch), Drifted: w.drifted, Started: started, Point: started, Finished: time.Now(),
-		Epoch: t.Epoch, Full: t.Full}
+		Epoch: t.Epoch, Full: t.Full, GTIDs: w.run.Needs}
 	m.FullAt = m.Point
 	if n := len(w.taken); !t.Full && n > 0 {
 		m.FullAt = w.taken[n-1].FullAt
@@ -96,16 +98,11 @@ func (w *fakeWork) Take(ctx context.Context, t TakeOptions, tell func(snapshot.P
 	return m, nil
 }
 
-func (w *fakeWork) Cut(cuts []snapshot.Cut) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.cuts = append(w.cuts, cuts...)
-}
-
-func (w *fakeWork) Tend(context.Context) error {
+func (w *fakeWork) Tend(_ context.Context, chain binlog.Chain) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.tended++
+	w.cuts = chain.Cuts
 	return nil
 }
 
@@ -133,7 +130,7 @@ func (w *fakeWork) Refill(ctx context.Context, order wire.Refill, tell func(phas
 
 func (w *fakeWork) Scrub(context.Context) error { return nil }
 
-func (w *fakeWork) Ship(ctx context.Context, _ string, epoch func() uint64, tell func(time.Time, string)) error {
+func (w *fakeWork) Ship(ctx context.Context, _ string, _ func() binlog.Chain, tell func(Shipped)) error {
 	w.mu.Lock()
 	w.ships++
 	w.mu.Unlock()
@@ -144,13 +141,10 @@ func (w *fakeWork) Ship(ctx context.Context, _ string, epoch func() uint64, tell
 		if err != nil {
 			return err
 		}
-		if epoch() == 0 {
-			return errors.New("no epoch")
-		}
 		w.mu.Lock()
-		gap := w.gap
+		run := w.run
 		w.mu.Unlock()
-		tell(time.Now(), gap)
+		tell(Shipped{Until: time.Now(), Run: run})
 	}
 	return nil
 }
@@ -416,7 +410,7 @@ func TestServiceTellsOfSnapshotsThatDrifted(t *testing.T) {
 
 func TestServiceKnowsWhatAnEarlierProcessTook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		work, leader := running(t, func(c *ServiceConfig) {
+		work, _ := running(t, func(c *ServiceConfig) {
 			w := c.Work.(*fakeWork)
 			slot := Slot("shop", c.Every, time.Now())
 			w.before = &snapshot.Manifest{ID: "old", Started: slot, Point: slot, Epoch: 9}
@@ -426,8 +420,7 @@ func TestServiceKnowsWhatAnEarlierProcessTook(t *testing.T) {
 		assert.Zero(t, work.count(), "this interval has one")
 		time.Sleep(3 * time.Minute)
 		require.Equal(t, 1, work.count())
-		assert.Equal(t, uint64(9), work.look().taken[0].Epoch, "the last epoch that is known of")
-		_ = leader
+		assert.Equal(t, binlog.Chain{Watched: true}, work.look().tasks[0].Chain, "the stores know the last epoch")
 	})
 }
 
@@ -435,7 +428,7 @@ func TestServiceThatMayNotBeDoesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, func(c *ServiceConfig) {
 			c.Leader.(*fakeLeader).err = fmt.Errorf("%w: another dump service takes the snapshots of shop", ErrRefused)
-			c.Work.(*fakeWork).before = &snapshot.Manifest{ID: "old", Epoch: 9}
+			c.Work.(*fakeWork).before = &snapshot.Manifest{ID: "old", Epoch: 2}
 		})
 		time.Sleep(time.Hour)
 		assert.Zero(t, work.count())
@@ -477,7 +470,7 @@ func TestServiceDrills(t *testing.T) {
 func TestServiceShipsAgainAfterAFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
-		time.Sleep(time.Minute)
+		time.Sleep(2 * time.Minute)
 		work.set(func() { work.shipError = errors.New("binlog.000004 is purged") })
 		time.Sleep(30 * time.Second)
 		assert.Empty(t, leader.outcomes())
@@ -489,11 +482,39 @@ func TestServiceShipsAgainAfterAFailure(t *testing.T) {
 		time.Sleep(time.Minute)
 		assert.Equal(t, []string{"ship failed: binlog.000004 is purged", "ship done"}, leader.outcomes())
 		assert.Empty(t, leader.report().Stores[0].ShipError)
-		work.set(func() { work.gap = "a:1-3" })
-		time.Sleep(time.Minute)
-		assert.Equal(t, "ship failed: there is a gap before what is shipped now: a:1-3", leader.outcomes()[2])
-		assert.Len(t, leader.outcomes(), 3)
-		assert.Equal(t, "a:1-3", leader.report().Stores[0].Gap)
+	})
+}
+
+func TestAGapStartsASnapshotAndHoldsTheRecoveryPointUntilThen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		work, leader := running(t, func(c *ServiceConfig) { c.Every = 24 * time.Hour })
+		leader.order(func(o *wire.Orders) { o.Acks = true })
+		time.Sleep(10 * time.Minute)
+		require.Equal(t, 1, work.count())
+		work.set(func() {
+			work.run = binlog.Run{Needs: topology.GTIDSpan("aaaaaaaa-0000-0000-0000-000000000001", 1, 3), Gap: "purged", Until: time.Now()}
+		})
+		time.Sleep(50 * time.Second)
+		assert.NotNil(t, leader.report().Running)
+		assert.Equal(t, []string{"ship failed: there is a gap before what is shipped now: purged"}, leader.outcomes())
+		assert.Equal(t, "purged", leader.report().Stores[0].Gap)
+		assert.InDelta(t, 50_000, leader.report().Stores[0].ShippedMs, 1000)
+		time.Sleep(10 * time.Minute)
+		assert.Equal(t, 2, work.count())
+		assert.Empty(t, leader.report().Stores[0].Gap)
+		assert.LessOrEqual(t, leader.report().Stores[0].ShippedMs, int64(6000))
+	})
+}
+
+func TestNewWatchersStartASnapshotAndTellTheirOwnPromotions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		work, leader := running(t, func(c *ServiceConfig) { c.Every = 24 * time.Hour })
+		leader.order(func(o *wire.Orders) { o.Cuts = []snapshot.Cut{{Epoch: 3}} })
+		time.Sleep(10 * time.Minute)
+		leader.order(func(o *wire.Orders) { o.Epoch, o.Cuts = 1, nil })
+		time.Sleep(10 * time.Minute)
+		assert.Equal(t, 2, work.count())
+		assert.Zero(t, leader.report().Cut)
 	})
 }
 

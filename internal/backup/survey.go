@@ -15,9 +15,10 @@ import (
 // Survey implements Operations. What cannot be read is in the report of its store.
 func (c *Runner) Survey(ctx context.Context) Survey {
 	now := time.Now()
-	s := Survey{At: now}
+	s := Survey{At: now, Bases: map[string]*Base{}}
+	line, unknown := c.Repository.Lineage(ctx, 0) // the report of each store has the reason
 	newestIDs := map[string]string{}
-	var all []string // not diverged, in any place
+	var all []string // in any place
 	days := calendar{}
 	for _, p := range c.Repository.Places {
 		report := wire.StoreReport{Name: p.Name, AgeMs: -1, ShippedMs: -1}
@@ -40,14 +41,16 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 				all = append(all, m.ID)
 				days.of(m.Point).Snapshots++
 			}
-			if report.Newest == "" || m.Point.After(s.At.Add(-time.Duration(report.AgeMs)*time.Millisecond)) {
+			base := s.Bases[p.Name]
+			if unknown == nil && m.Diverged.Empty() && line.Holds(m) && (base == nil || m.Point.After(base.Point)) {
+				s.Bases[p.Name] = c.baseOf(p.Name, m)
 				report.Newest, report.AgeMs = m.ID, max(0, now.Sub(m.Point).Milliseconds())
 			}
+			newestIDs[p.Name] = max(newestIDs[p.Name], m.ID)
 			if s.Newest == nil || m.Started.After(s.Newest.Started) {
 				s.Newest = &m
 			}
 		}
-		newestIDs[p.Name] = report.Newest
 		s.Stores = append(s.Stores, report)
 	}
 	for i, p := range c.Repository.Places {

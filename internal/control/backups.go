@@ -35,6 +35,10 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 	orders := instructionsFor(*p, server, ordered)
 	orders.Refill = s.restoreRequest(ctx, p)
 	for _, cut := range p.Cuts {
+		if last := p.Chain.Last; last != nil && last.Epoch == cut.Epoch {
+			old, _ := p.Chain.Server(last.From)
+			cut.From = old.UUID
+		}
 		if cut.Epoch > report.Cut {
 			orders.Cuts = append(orders.Cuts, cut)
 		}
@@ -45,7 +49,8 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 // instructionsFor returns the instructions for server's dump service. ordered is the number of the pending snapshot request, or 0 if none.
 func instructionsFor(p journal.Product, server topology.Server, ordered uint64) wire.Orders {
 	o := wire.Orders{Epoch: p.Chain.Epoch, Seat: server.Seat, Acks: p.Chain.IsAcker(server.Name), Take: ordered,
-		DisabledEvents: append([]string{}, p.Chain.DisabledEvents...)}
+		DisabledEvents: append([]string{}, p.Chain.DisabledEvents...),
+		Empty:          p.Chain.Burned.Union(p.Chain.Burning).Union(server.Harmless).Minus(server.Doubt).Minus(server.Real)}
 	switch {
 	case p.Open != nil && (p.Open.Plan.Kind.Promotes() || p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == server.Name):
 		o.Wait = fmt.Sprintf("plan %d is open: %s", p.Open.Plan.ID, planText(p.Open.Plan))

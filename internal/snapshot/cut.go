@@ -1,95 +1,82 @@
 package snapshot
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
+	"cmp"
 	"fmt"
-	"strings"
+	"slices"
+	"time"
 
-	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Cut is where the history of earlier epochs ends.
 type Cut = topology.Cut
 
-// CutPrefix is that of all cuts of a product.
-func CutPrefix(product string) string { return Prefix(product) + "cuts/" }
+func cutPrefix(product string) string { return Prefix(product) + "cuts/" }
 
-// CutKey is the key of the cut at the beginning of an epoch.
-func CutKey(product string, epoch uint64) string {
-	return fmt.Sprintf("%s%010d.json", CutPrefix(product), epoch)
+func cutKey(product string, timeline, epoch uint64) string {
+	return fmt.Sprintf("%s%s%010d.json", cutPrefix(product), TimelinePart(timeline), epoch)
 }
 
-// PutCut writes a cut where none is yet; that it is there already is no error.
-func PutCut(ctx context.Context, store object.Store, product string, c Cut) error {
-	body, err := json.Marshal(c)
-	if err != nil {
-		return err
-	}
-	_, err = store.Put(ctx, CutKey(product, c.Epoch), body, object.IfAbsent)
-	if errors.Is(err, object.ErrConflict) {
-		return nil
-	}
-	return err
+// MergeCuts returns the cuts of either list by epoch. Of two with the same epoch it keeps the first list's.
+func MergeCuts(cuts, others []Cut) []Cut {
+	all := slices.Concat(cuts, others)
+	slices.SortStableFunc(all, func(a, b Cut) int { return cmp.Compare(a.Epoch, b.Epoch) })
+	return slices.CompactFunc(all, func(a, b Cut) bool { return a.Epoch == b.Epoch })
 }
 
-// Cuts are those of a product in the store, by epoch, ascending.
-func Cuts(ctx context.Context, store object.Store, product string) ([]Cut, error) {
-	entries, err := store.List(ctx, CutPrefix(product))
-	if err != nil {
-		return nil, err
-	}
-	var cuts []Cut
-	for _, e := range entries {
-		stored, err := store.Get(ctx, e.Key)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", e.Key, err)
-		}
-		var c Cut
-		if err := json.Unmarshal(stored.Body, &c); err != nil || CutKey(product, c.Epoch) != e.Key {
-			return nil, fmt.Errorf("%s: %w", e.Key, ErrDamaged)
-		}
-		cuts = append(cuts, c)
-	}
-	return cuts, nil
+// Sighting says where and when transactions were seen: in a snapshot, or in a server's binary log.
+type Sighting struct {
+	// Epoch is the one that the dump service knew of. It hears of a promotion a moment late, or not at all while no watcher answers.
+	Epoch uint64
+	At    time.Time
+	// UUID is that of the server that held them.
+	UUID string
 }
 
-// Diverged are the transactions of a set that did not survive the cuts. The set was
-// seen in an epoch, in the log of a server or in a snapshot, which may be called one less than
-// it was: a shipper hears of a promotion a moment late. A transaction survives a
-// cut that has it. The last cut that lacks one leaves it alone only if its origin was made
-// master then, or later while the set may have been seen: it was committed after.
-func Diverged(cuts []Cut, epoch uint64, set topology.GTIDSet) topology.GTIDSet {
-	out, _ := Sift(cuts, epoch, set)
-	return out
-}
-
-// Sift gives these, and also those that survive only if they were seen in the next epoch already.
-func Sift(cuts []Cut, epoch uint64, set topology.GTIDSet) (diverged, doubtful topology.GTIDSet) {
-	masters := map[string]bool{} // of the epochs from the cut on
+// Diverged returns the transactions of a set that did not survive the promotions.
+//
+// A later promotion loses what its new master lacked, unless that may have been committed after it. The promotion that began
+// the epoch loses only what former masters or the server itself committed beyond it: a transaction of any other origin, such
+// as a source outside the chain, came through the present master.
+func Diverged(cuts []Cut, seen Sighting, set topology.GTIDSet) (diverged topology.GTIDSet) {
 	for i := len(cuts) - 1; i >= 0 && !set.Empty(); i-- {
-		c := cuts[i]
-		if c.Epoch <= epoch {
-			masters[strings.ToLower(c.UUID)] = true
-		}
+		c, earlier := cuts[i], cuts[:i]
 		lacking := set.Minus(c.GTIDs)
 		set = set.Minus(lacking)
-		for _, earlier := range cuts[:i] { // it was committed before that, so not since this one
-			diverged = diverged.Union(lacking.Common(earlier.GTIDs))
-			lacking = lacking.Minus(earlier.GTIDs)
+		for _, e := range earlier { // it was committed before that one, so not since this one
+			diverged = diverged.Union(lacking.Common(e.GTIDs))
 		}
-		for uuid := range masters {
-			lacking = lacking.WithoutServer(uuid)
+		if c.Epoch <= seen.Epoch {
+			return diverged.Union(ofFormerMasters(cuts[:i+1], lacking).Union(lacking.OfServer(seen.UUID)).WithoutServer(c.UUID))
 		}
 		for _, next := range cuts[i:] {
-			if next.Epoch == epoch+1 {
-				doubtful = doubtful.Union(lacking.OfServer(next.UUID))
+			if next.Epoch == seen.Epoch+1 || seen.At.After(next.At) {
 				lacking = lacking.WithoutServer(next.UUID)
 			}
 		}
 		diverged = diverged.Union(lacking)
 	}
-	return diverged, doubtful
+	return diverged
+}
+
+// ofFormerMasters returns the transactions of a set whose origin was the master before or at one of the cuts. Where the first cut
+// does not name the master before it, every origin in it may be that one.
+func ofFormerMasters(cuts []Cut, set topology.GTIDSet) (found topology.GTIDSet) {
+	for _, c := range cuts {
+		found = found.Union(set.OfServer(c.UUID)).Union(set.OfServer(c.From))
+	}
+	if cuts[0].From == "" {
+		for _, uuid := range cuts[0].GTIDs.Servers() {
+			found = found.Union(set.OfServer(uuid))
+		}
+	}
+	return found
+}
+
+// divergedSince returns what promotions after a snapshot have lost of it. The manifest itself says what earlier ones had lost.
+func (ts Timelines) divergedSince(m Manifest) topology.GTIDSet {
+	t, _ := ts.Get(m.Timeline)
+	later := slices.DeleteFunc(slices.Clone(t.Cuts), func(c Cut) bool { return c.Epoch <= m.Epoch })
+	return Diverged(later, Sighting{Epoch: m.Epoch, At: m.Point, UUID: m.UUID}, m.GTIDs)
 }

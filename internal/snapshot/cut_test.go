@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -10,11 +11,23 @@ import (
 
 func TestDivergedNamesOnlyWhatANewMasterNeverHad(t *testing.T) {
 	const a, b = "aaaaaaaa-0000-0000-0000-000000000001", "bbbbbbbb-0000-0000-0000-000000000002"
-	cuts := []Cut{{Epoch: 2, UUID: b, GTIDs: topology.GTIDSpan(a, 1, 10)},
-		{Epoch: 3, UUID: a, GTIDs: topology.MustGTIDSet(a + ":1-10," + b + ":1-5")}}
-	seen := topology.MustGTIDSet(a + ":8-12," + b + ":1-7")
-	assert.Equal(t, a+":11-12,"+b+":6-7", Diverged(cuts, 1, seen).String())
-	assert.Equal(t, b+":6-7", Diverged(cuts, 3, seen).String(), "what the master of epoch 3 committed itself survived")
-	_, doubtful := Sift(cuts, 2, seen)
-	assert.Equal(t, a+":11-12", doubtful.String(), "it may be of epoch 3, of which nobody had heard")
+	const dump, outside = "dddddddd-0000-0000-0000-000000000004", "eeeeeeee-0000-0000-0000-000000000005"
+	noon := time.Date(2026, 11, 28, 12, 0, 0, 0, time.UTC)
+	cuts := []Cut{{Epoch: 2, From: a, UUID: b, At: noon, GTIDs: topology.MustGTIDSet(a + ":1-10," + outside + ":1-3")},
+		{Epoch: 3, UUID: a, At: noon.Add(time.Hour), GTIDs: topology.MustGTIDSet(a + ":1-10," + b + ":1-5," + outside + ":1-4")}}
+	for name, c := range map[string]struct {
+		epoch     uint64
+		at        time.Time
+		seen, not string
+	}{
+		"lost by two promotions":                 {1, noon, a + ":8-12," + b + ":1-7", a + ":11-12," + b + ":6-7"},
+		"what the present master committed":      {3, noon, a + ":8-12," + b + ":1-7", b + ":6-7"},
+		"a promotion is heard of a moment late":  {2, noon, a + ":8-12," + b + ":1-5", ""},
+		"no watcher answered for two promotions": {1, noon.Add(2 * time.Hour), a + ":1-12," + b + ":1-5", ""},
+		"a source outside the chain":             {3, noon, outside + ":1-9", ""},
+		"a write at the dump slave":              {3, noon, dump + ":1", dump + ":1"},
+	} {
+		seen := Sighting{Epoch: c.epoch, At: c.at, UUID: dump}
+		assert.Equal(t, c.not, Diverged(cuts, seen, topology.MustGTIDSet(c.seen)).String(), name)
+	}
 }

@@ -162,6 +162,7 @@ func decodeManifest(codec *Codec, body []byte) (m Manifest, err error) {
 	if err := json.Unmarshal(body, &m); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
+	m.Timeline = max(m.Timeline, FirstTimeline)
 	return m, nil
 }
 

@@ -15,6 +15,8 @@ type Manifest struct {
 	Format  int    `json:"format"`
 	ID      string `json:"id"` // see NewID
 	Product string `json:"product"`
+	// Timeline is the history that it belongs to. A stored manifest without one is on the first.
+	Timeline uint64 `json:"timeline,omitempty"`
 	// Epoch is the chain's when the point was taken.
 	Epoch uint64 `json:"epoch"`
 	// Server is the dump slave's name, UUID and Version are its own.

@@ -15,7 +15,10 @@ import (
 // a machine that stores snapshots and cannot decrypt them. It is the first line of the manifest's object.
 type Outline struct {
 	Sealed   string           `json:"sealed"` // says that the rest is encrypted, and how
+	Timeline uint64           `json:"timeline,omitempty"`
 	Epoch    uint64           `json:"epoch"`
+	UUID     string           `json:"uuid,omitempty"`
+	GTIDs    topology.GTIDSet `json:"gtids,omitzero"`
 	Point    time.Time        `json:"point"`
 	Full     bool             `json:"full"` // so that it refers to nothing but what itself wrote
 	Diverged topology.GTIDSet `json:"diverged,omitzero"`
@@ -48,12 +51,14 @@ func LoadOutline(ctx context.Context, store object.Store, product, id string) (M
 		return Manifest{}, fmt.Errorf("%s: %w: its outline cannot be parsed", key, ErrDamaged)
 	}
 	return Manifest{ID: id, Product: product, Epoch: outline.Epoch, Started: began, Point: outline.Point,
-		Full: outline.Full, Diverged: outline.Diverged}, nil
+		Full: outline.Full, Diverged: outline.Diverged, Timeline: max(outline.Timeline, FirstTimeline), UUID: outline.UUID,
+		GTIDs: outline.GTIDs}, nil
 }
 
 // sealManifest encrypts a manifest and puts its outline before it.
 func sealManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
-	outline, err := json.Marshal(Outline{Sealed: sealedHow, Epoch: m.Epoch, Point: m.Point, Full: m.Full, Diverged: m.Diverged})
+	outline, err := json.Marshal(Outline{Sealed: sealedHow, Epoch: m.Epoch, Point: m.Point, Full: m.Full, Diverged: m.Diverged,
+		Timeline: m.Timeline, UUID: m.UUID, GTIDs: m.GTIDs})
 	if err != nil {
 		return nil, err
 	}

@@ -27,10 +27,10 @@ type Repository struct {
 	Places  []NamedStore
 	Codec   *Codec
 
-	mu     sync.Mutex
-	known  map[string]map[string]Manifest // by place and ID
-	drills map[string]DrillReport         // by key
-	cuts   map[string][]Cut               // by place
+	mu        sync.Mutex
+	known     map[string]map[string]Manifest // by place and ID
+	drills    map[string]DrillReport         // by key
+	timelines map[string]readTimelinesOf     // by place
 }
 
 // StoredSnapshot is a snapshot and where it is.
@@ -71,7 +71,7 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 	d.mu.Lock()
 	old := d.known[p.Name]
 	d.mu.Unlock()
-	cuts, err := d.cutsIn(ctx, p)
+	timelines, err := d.TimelinesIn(ctx, p)
 	if err != nil {
 		errs = append(errs, err)
 	}
@@ -89,7 +89,7 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 		}
 		now[id] = m
 		// What did not survive a later promotion was not known when it was taken.
-		m.Diverged = m.Diverged.Union(Diverged(cuts, m.Epoch, m.GTIDs))
+		m.Diverged = m.Diverged.Union(timelines.divergedSince(m))
 		out = append(out, m)
 	}
 	d.mu.Lock()
@@ -101,39 +101,21 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 	return out, errs
 }
 
-// cutsIn are the cuts in a place, of which only new ones are read: they never change.
-func (d *Repository) cutsIn(ctx context.Context, p NamedStore) ([]Cut, error) {
-	entries, err := p.Store.List(ctx, CutPrefix(d.Product))
-	if err != nil {
-		return nil, err
-	}
-	d.mu.Lock()
-	old := d.cuts[p.Name]
-	d.mu.Unlock()
-	if len(entries) == len(old) {
-		return old, nil
-	}
-	cuts, err := Cuts(ctx, p.Store, d.Product)
-	if err != nil {
-		return old, err
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.cuts == nil {
-		d.cuts = map[string][]Cut{}
-	}
-	d.cuts[p.Name] = cuts
-	return cuts, nil
-}
-
 // ErrNoSnapshot says that there is no such snapshot.
 var ErrNoSnapshot = errors.New("no such snapshot")
 
 // Find returns the snapshot of that name, or whose name begins so, or with "" the newest
-// that did not diverge, and the first place that has it. before, unless zero, leaves out
+// of the current timeline that did not diverge, and the first place that has it. before, unless zero, leaves out
 // those of a later point.
 func (d *Repository) Find(ctx context.Context, id string, before time.Time) (NamedStore, Manifest, error) {
 	all, errs := d.List(ctx)
+	if id == "" {
+		line, err := d.Lineage(ctx, 0)
+		if err != nil {
+			return NamedStore{}, Manifest{}, err
+		}
+		all = slices.DeleteFunc(all, func(h StoredSnapshot) bool { return !line.Holds(h.Manifest) })
+	}
 	var fit []StoredSnapshot
 	for _, h := range all {
 		switch {

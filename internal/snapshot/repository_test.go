@@ -60,8 +60,9 @@ func TestWhatDidNotSurviveALaterPromotionIsDiverged(t *testing.T) {
 		}}.make(t)
 	_, _, err := d.Find(t.Context(), "", time.Time{})
 	require.NoError(t, err)
-	require.NoError(t, PutCut(t.Context(), near, madeProduct, Cut{Epoch: 2, UUID: "3e11fa47-71ca-11e1-9e33-c80aa9429562",
-		GTIDs: topology.MustGTIDSet("3e11fa47-71ca-11e1-9e33-c80aa9429561:1-9")}))
+	require.NoError(t, PutTimelines(t.Context(), near, madeProduct, Timelines{{Number: 1, Cuts: []Cut{{Epoch: 2,
+		UUID:  "3e11fa47-71ca-11e1-9e33-c80aa9429562",
+		GTIDs: topology.MustGTIDSet("3e11fa47-71ca-11e1-9e33-c80aa9429561:1-9")}}}}))
 	_, _, err = d.Find(t.Context(), "", time.Time{})
 	require.ErrorIs(t, err, ErrNoSnapshot, "it is not taken by itself any more")
 	_, m, err := d.Find(t.Context(), made.ID, time.Time{})

@@ -76,8 +76,11 @@ func Keep(policy Retention, manifests []Manifest, drilled map[string]time.Time, 
 	return keep, expire
 }
 
-func hourOf(m Manifest) string { return m.Point.UTC().Format("2006-01-02T15") }
-func dayOf(m Manifest) string  { return m.Point.UTC().Format("2006-01-02") }
+// Each timeline has hours and days of its own.
+func hourOf(m Manifest) string {
+	return TimelinePart(m.Timeline) + m.Point.UTC().Format("2006-01-02T15")
+}
+func dayOf(m Manifest) string { return TimelinePart(m.Timeline) + m.Point.UTC().Format("2006-01-02") }
 
 // inWords is a duration as an operator writes it.
 func inWords(d time.Duration) string {

@@ -17,6 +17,8 @@ type TakeRequest struct {
 	Store   object.Store
 	Codec   *Codec
 	Product string
+	// Timeline is the one that the server is on; the first when zero.
+	Timeline uint64
 	// Epoch is the chain's, Server the name of the server that is read.
 	Epoch  uint64
 	Server string
@@ -31,7 +33,7 @@ type TakeRequest struct {
 	// Full reads everything all the same, and holds it against Parent and Changes.
 	Full bool
 	// Diverged says which of the point's transactions the chain does not have. May be nil.
-	Diverged func(ctx context.Context, point topology.GTIDSet) (topology.GTIDSet, error)
+	Diverged func(point About) topology.GTIDSet
 	// DisabledEvents are those that are switched off at the master, as database.name. A replica does not know this. Nil:
 	// not known.
 	DisabledEvents []string
@@ -60,7 +62,7 @@ func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 		r.Workers = 4
 	}
 	m := Manifest{Format: Format, Product: r.Product, Epoch: r.Epoch, Server: r.Server, Started: time.Now().UTC(), Full: true}
-	m.ID = NewID(m.Started, r.Epoch)
+	m.ID, m.Timeline = NewID(m.Started, r.Epoch), max(r.Timeline, FirstTimeline)
 	point, err := r.Source.Open(ctx, r.Workers)
 	if err != nil {
 		return m, fmt.Errorf("fix a point: %w", err)
@@ -70,9 +72,7 @@ func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 	m.UUID, m.Version, m.GTIDs, m.Warnings = about.UUID, about.Version, about.GTIDs, about.Warnings
 	m.Point, m.StallMs = about.At.UTC(), about.Stall.Milliseconds()
 	if r.Diverged != nil {
-		if m.Diverged, err = r.Diverged(ctx, about.GTIDs); err != nil {
-			return m, fmt.Errorf("compare with the chain: %w", err)
-		}
+		m.Diverged = r.Diverged(about)
 	}
 	schema, err := point.Schema(ctx)
 	if err != nil {

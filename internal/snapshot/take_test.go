@@ -307,15 +307,10 @@ func (nowhere) Abort(context.Context) error                           { return n
 
 func TestTakeNamesWhatTheChainLacks(t *testing.T) {
 	r := request(t, &fakeSource{rows: 5, size: 10}, objecttest.NewMemory())
-	r.Diverged = func(_ context.Context, point topology.GTIDSet) (topology.GTIDSet, error) { return point, nil }
+	r.Diverged = func(point About) topology.GTIDSet { return point.GTIDs }
 	m, err := Take(t.Context(), r)
 	require.NoError(t, err)
 	assert.Equal(t, m.GTIDs, m.Diverged)
-	r.Diverged = func(context.Context, topology.GTIDSet) (topology.GTIDSet, error) {
-		return topology.GTIDSet{}, errFake
-	}
-	_, err = Take(t.Context(), r)
-	require.ErrorIs(t, err, errFake)
 }
 
 func TestAssemble(t *testing.T) {

@@ -11,6 +11,8 @@ type Cut struct {
 	// Server and UUID are the new master's.
 	Server string `json:"server"`
 	UUID   string `json:"uuid"`
+	// From is the UUID of the master before it, where that is known. The journal does not hold it.
+	From string `json:"from,omitempty"`
 	// GTIDs are what it had executed.
 	GTIDs GTIDSet `json:"gtids"`
 	// At is when that was noted, by the leader's clock.

@@ -338,6 +338,15 @@ func minusSpans(runs, cut []gtidSpan) []gtidSpan {
 // Common returns what is in both sets.
 func (s GTIDSet) Common(other GTIDSet) GTIDSet { return s.Minus(s.Minus(other)) }
 
+// Servers returns the UUIDs of the servers that committed the transactions.
+func (s GTIDSet) Servers() (uuids []string) {
+	for _, line := range s.lines {
+		uuid, _, _ := strings.Cut(line.origin, ":")
+		uuids = append(uuids, uuid)
+	}
+	return slices.Compact(uuids)
+}
+
 // OfServer returns what the server with this UUID committed under any tag.
 func (s GTIDSet) OfServer(uuid string) GTIDSet { return s.Minus(s.WithoutServer(uuid)) }
 

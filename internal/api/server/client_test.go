@@ -91,6 +91,9 @@ func TestHistoryIsTakenFromWhoKnowsALeader(t *testing.T) {
 		assert.Equal(t, latest[len(latest)-1], entries[len(entries)-1])
 	}
 	assert.Empty(t, alone)
+	status, err := newClient(t, cutURL, leaderURL).Status(t.Context(), false)
+	require.NoError(t, err)
+	assert.True(t, status.Leads, "status asks on, too")
 
 	client = newClient(t, deadAddress(t), cutURL, deadAddress(t))
 	client.OnLeaderless = func(watcher string) { alone = append(alone, watcher) }

@@ -92,11 +92,11 @@ type StoreReport struct {
 	Behind int `json:"behind"`
 	// Error is why the store cannot be used, empty when it can.
 	Error string `json:"error,omitempty"`
-	// ShippedMs is how much is lost if all but this store is: the time since until when
-	// all of the binary log is there. -1 when it is not shipped.
+	// ShippedMs is how much is lost if all but this store is: the age of the last moment that a restore from it
+	// reaches. -1 when the binary log is not shipped, or that moment is not known.
 	ShippedMs int64 `json:"shippedMs"`
-	// Gap says what is missing in the middle of it, empty for nothing: no restore goes
-	// past that but from a younger snapshot.
+	// Gap says what keeps a restore from the newest snapshot from reaching the end of the log, empty for nothing. The next
+	// snapshot ends that.
 	Gap string `json:"gap,omitempty"`
 	// ShipError is why it is not shipped at the moment.
 	ShipError string `json:"shipError,omitempty"`
@@ -129,6 +129,8 @@ type Orders struct {
 	Acks bool `json:"acks,omitempty"`
 	// Cuts are the ends of earlier epochs that the service was not told of yet.
 	Cuts []topology.Cut `json:"cuts,omitempty"`
+	// Empty are GTIDs that a master filled with empty transactions, as after a rewind. They make no snapshot diverge.
+	Empty topology.GTIDSet `json:"empty,omitzero"`
 	// Take is the number of the latest request to take one now, 0 for none.
 	Take uint64 `json:"take,omitempty"`
 	// DisabledEvents are the scheduled events, as database.name, that a person switched off

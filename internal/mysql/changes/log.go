@@ -62,6 +62,9 @@ func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 	if s.Purged, err = topology.ParseGTIDSet(purged); err != nil {
 		return s, err
 	}
+	if s.Master = s.UUID; link != nil {
+		s.Master = link.source
+	}
 	switch now := time.Now().UTC(); {
 	case link == nil:
 		s.Fresh = now
@@ -73,6 +76,7 @@ func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 
 // link is how a replica hears from its source.
 type link struct {
+	source       string // its UUID
 	running      bool
 	received     topology.GTIDSet
 	heartbeatAge time.Duration
@@ -80,16 +84,16 @@ type link struct {
 
 // linkOf is nil for a server that is no replica.
 func linkOf(ctx context.Context, conn *sql.Conn) (*link, error) {
-	var state, received string
+	var source, state, received string
 	var age sql.NullInt64
-	err := conn.QueryRowContext(ctx, linkSQL).Scan(&state, &received, &age)
+	err := conn.QueryRowContext(ctx, linkSQL).Scan(&source, &state, &received, &age)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	l := &link{running: state == "ON" && age.Valid, heartbeatAge: time.Duration(age.Int64) * time.Microsecond}
+	l := &link{source: source, running: state == "ON" && age.Valid, heartbeatAge: time.Duration(age.Int64) * time.Microsecond}
 	l.received, err = topology.ParseGTIDSet(received)
 	return l, err
 }

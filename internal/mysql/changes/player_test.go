@@ -27,7 +27,7 @@ func shipAll(t *testing.T, s *testenv.Server, store object.Store, codec *snapsho
 	var last binlog.Shipped
 	err := binlog.Ship(ctx, binlog.ShipRequest{Log: NewReader(configOf(s)), Store: store, Codec: codec, Product: "shop", Epoch: func() uint64 {
 		return 1
-	}, Start: &start,
+	}, Starts: []topology.GTIDSet{start},
 		Every: 100 * time.Millisecond, Bytes: size, Report: func(now binlog.Shipped) {
 			if last = now; now.GTIDs.Contains(want) && !now.Until.IsZero() {
 				cancel()
@@ -94,7 +94,8 @@ func playHistory(t *testing.T, setting string) {
 	exec(t, a, "DELETE FROM work.kept", "DROP TABLE work.made")
 	shipAll(t, a, store, codec, base, 20_000)
 
-	r := binlog.HistoryRequest{Store: store, Codec: codec, Product: "shop", From: snapshotOfA, ToTime: toTime}
+	r := binlog.HistoryRequest{Repository: &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Store: store}}},
+		From: snapshotOfA, ToTime: toTime}
 	byTime, err := binlog.FindHistory(t.Context(), r)
 	require.NoError(t, err)
 	r.ToTime, r.ToGTIDs = time.Time{}, middle

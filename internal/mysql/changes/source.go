@@ -163,7 +163,7 @@ func (s *source) feed(stream *replication.BinlogStreamer, has topology.GTIDSet) 
 	}
 	skip := false
 	var format, told []byte
-	err := s.history.Play(s.ctx, func(e binlog.Event) error {
+	err := s.history.Play(s.ctx, has, func(e binlog.Event) error {
 		if e.Format { // a replica takes one within a transaction for a source that crashed
 			format = continued(e.Raw)
 			return nil

@@ -8,7 +8,7 @@ const (
 	variableSQL = `SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_NAME = ?`
 	setsSQL     = `SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged`
 	// SELECT on performance_schema. The time of the last heartbeat is zero before the first: then its age is NULL.
-	linkSQL = `SELECT SERVICE_STATE, RECEIVED_TRANSACTION_SET, IF(LAST_HEARTBEAT_TIMESTAMP > '2000-01-01', TIMESTAMPDIFF(MICROSECOND, LAST_HEARTBEAT_TIMESTAMP, NOW(6)), NULL)
+	linkSQL = `SELECT SOURCE_UUID, SERVICE_STATE, RECEIVED_TRANSACTION_SET, IF(LAST_HEARTBEAT_TIMESTAMP > '2000-01-01', TIMESTAMPDIFF(MICROSECOND, LAST_HEARTBEAT_TIMESTAMP, NOW(6)), NULL)
 FROM performance_schema.replication_connection_configuration JOIN performance_schema.replication_connection_status USING (CHANNEL_NAME) WHERE CHANNEL_NAME = '' AND HOST <> ''`
 
 	// For a replay: REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, RELOAD, and SELECT on performance_schema.

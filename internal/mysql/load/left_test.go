@@ -167,13 +167,14 @@ func replay(t *testing.T, source, target *testenv.Server, store object.Store, co
 	shipping, shipped := context.WithCancel(ctx)
 	err = binlog.Ship(shipping, binlog.ShipRequest{Log: changes.NewReader(mysql.Config{Addr: source.Addr(), Account: loader}),
 		Store: store, Codec: codec, Product: m.Product,
-		Epoch: func() uint64 { return 1 }, Start: &m.GTIDs, Every: 100 * time.Millisecond, Bytes: 1 << 20, Report: func(now binlog.Shipped) {
+		Epoch: func() uint64 { return 1 }, Starts: []topology.GTIDSet{m.GTIDs}, Every: 100 * time.Millisecond, Bytes: 1 << 20, Report: func(now binlog.Shipped) {
 			if now.GTIDs.Contains(want) && !now.Until.IsZero() {
 				shipped()
 			}
 		}})
 	require.ErrorIs(t, err, context.Canceled)
-	history, err := binlog.FindHistory(ctx, binlog.HistoryRequest{Store: store, Codec: codec, Product: m.Product, From: m.GTIDs})
+	history, err := binlog.FindHistory(ctx, binlog.HistoryRequest{From: m.GTIDs,
+		Repository: &snapshot.Repository{Product: m.Product, Codec: codec, Places: []snapshot.NamedStore{{Store: store}}}})
 	require.NoError(t, err)
 	require.NoError(t, changes.NewPlayer(mysql.Config{Addr: target.Addr(), Account: mysql.Account{User: "bare"}}).Play(ctx, m.GTIDs, history))
 }

@@ -4,185 +4,158 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
-	"sort"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ErrHistory says that the store does not hold the history that was asked for.
+// ErrHistory says that the stores do not hold the history that was asked for.
 var ErrHistory = errors.New("the stored binary log does not reach that point")
+
+// ShortError is a history that ends before its target. It wraps ErrHistory or the error of a store.
+type ShortError struct {
+	error
+	// Until is the latest time that a restore from the same snapshot can reach, zero if it is only the snapshot's.
+	Until time.Time
+}
+
+// Unwrap returns the cause.
+func (e *ShortError) Unwrap() error { return e.error }
 
 // HistoryRequest says which part of history.
 type HistoryRequest struct {
-	Store   object.Store
-	Codec   *snapshot.Codec
-	Product string
-	// From is what the restored snapshot holds.
-	From topology.GTIDSet
-	// One of: ToTime ends before the first transaction that was committed later; ToGTIDs
-	// ends as soon as all of these are there; neither goes to the end of what was shipped.
+	Repository *snapshot.Repository
+	// Lineage is the history to follow. Nil means the current timeline's.
+	Lineage snapshot.Lineage
+	// From is what the restored snapshot holds, and FromTimeline is the one that it is on.
+	From         topology.GTIDSet
+	FromTimeline uint64
+	// At most one of: ToTime ends before the first transaction that was committed later; ToGTIDs ends as soon as all of these
+	// are there; Before ends before this one transaction. Without any it goes to the end of what was shipped.
 	ToTime  time.Time
 	ToGTIDs topology.GTIDSet
+	Before  topology.GTIDSet
 	// Diverged takes what did not survive a promotion too.
 	Diverged bool
 }
 
-// History is a part of a product's history, found whole in the store.
+// History is a part of a product's history, found whole in the stores.
 type History struct {
-	request     HistoryRequest
-	ids         []SegmentID
-	cuts        []snapshot.Cut
-	retractions []Retraction
-	// abandoned are the numbers of segments whose last transaction is never complete, or is sent again in a later one.
-	abandoned map[uint64]bool
+	steps []step
+
 	// GTIDs are its transactions, without those of From.
 	GTIDs topology.GTIDSet
 	// Last is when the latest of them was committed, zero without any.
 	Last time.Time
+	// Until is the time up to which it lacks nothing, zero if that is not known. It is set for a history that goes to the end.
+	Until time.Time
 	// LeftOut are transactions that did not survive a promotion.
 	LeftOut topology.GTIDSet
+	// Abandoned is an ancestor that had gone on beyond the fork at ToTime, while the lineage had not yet; 0 if there is none.
+	Abandoned uint64
+	// Rival is an earlier timeline that was still shipped beside this one until the end; 0 if there is none.
+	Rival uint64
+	// Skipped are the problems that another store made up for.
+	Skipped []error
 	// Segments and Bytes, of raw events, are how much is read.
 	Segments int
 	Bytes    int64
 }
 
-// FindHistory reads the part of history through once, so that nothing is begun
-// that cannot be ended. ErrHistory is wrapped, and says what is missing, when it
-// is not all there; ErrDamaged names a segment that is not what was written.
+// step is a segment of a history.
+type step struct {
+	segmentAt
+	// begins are the transactions of the history that begin in it, and continues is the one that goes on in it.
+	begins, continues topology.GTIDSet
+}
+
+// FindHistory reads the part of history through once, so that nothing is begun that cannot be ended. Where one store's log
+// ends or is damaged, it goes on in another's. A ShortError says what is missing or damaged.
 func FindHistory(ctx context.Context, r HistoryRequest) (*History, error) {
-	h := &History{request: r, abandoned: map[uint64]bool{}}
-	var err error
-	if h.cuts, err = snapshot.Cuts(ctx, r.Store, r.Product); err != nil {
-		return nil, err
-	}
-	if h.retractions, err = retractions(ctx, r.Store, r.Product); err != nil {
-		return nil, err
-	}
-	ids, err := Segments(ctx, r.Store, r.Product)
-	if err != nil {
-		return nil, err
-	}
-	first, err := firstNeeded(ctx, r, ids, h.cuts)
-	if err != nil {
-		return nil, err
-	}
-	h.ids = ids[first:]
-	if !r.ToGTIDs.Empty() {
-		if lost := divergedNow(h.cuts, r.ToGTIDs); !lost.Empty() && !r.Diverged {
-			return nil, fmt.Errorf("%w: %s did not survive a promotion", ErrHistory, lost)
-		}
-		if r.From.Contains(r.ToGTIDs) {
-			h.ids = nil
-			return h, nil
-		}
-	}
-	w := &walk{h: h}
-	if err := w.segments(ctx, nil); err != nil {
-		return nil, err
-	}
-	h.GTIDs, h.LeftOut, h.Last, h.Segments, h.Bytes = w.taken, w.leftOut, w.last, w.read, w.bytes
-	if w.ended {
-		h.ids = h.ids[:w.read]
-		return h, nil
-	}
-	switch {
-	case !r.ToGTIDs.Empty():
-		return nil, fmt.Errorf("%w: it does not hold %s", ErrHistory, r.ToGTIDs.Minus(r.From).Minus(w.taken))
-	case !r.ToTime.IsZero():
-		until, err := h.until(ctx, w.newest, w.seen)
-		if err != nil {
+	if r.Lineage == nil {
+		var err error
+		if r.Lineage, err = r.Repository.Lineage(ctx, 0); err != nil {
 			return nil, err
 		}
-		if r.ToTime.After(until) {
-			return nil, fmt.Errorf("%w: it was shipped until %s", ErrHistory, until.UTC().Format(time.RFC3339Nano))
+	}
+	if !r.ToGTIDs.Empty() && r.From.Contains(r.ToGTIDs) {
+		return &History{}, nil
+	}
+	if !r.Before.Empty() && r.From.Contains(r.Before) {
+		return nil, fmt.Errorf("%w: the snapshot holds %s already", ErrHistory, r.Before)
+	}
+	shelves, skipped, err := openShelves(ctx, r.Repository, r.Lineage)
+	if err != nil {
+		return nil, err
+	}
+	w := &walk{HistoryRequest: r, h: &History{Skipped: skipped}, shelves: shelves, met: r.From}
+	if err := w.lineage(ctx); err != nil {
+		return nil, &ShortError{err, w.h.Until}
+	}
+	w.h.Rival = rival(ctx, shelves[0], r.Lineage.Last())
+	return w.h, nil
+}
+
+// rivalSlack is for how long a timeline must have been shipped alone to be the only living one.
+const rivalSlack = time.Minute
+
+// rival returns another timeline to which a second dump service shipped after t began and until t's last minute, or 0.
+func rival(ctx context.Context, s *shelf, t snapshot.Timeline) (number uint64) {
+	if t.Number == snapshot.FirstTimeline {
+		return 0
+	}
+	record, err := s.Store.List(ctx, snapshot.TimelineKey(s.product, t.Number))
+	if err != nil || len(record) == 0 {
+		return 0
+	}
+	since := later(record[0].Modified, later(s.written[t.Number], s.notes[t.Number].At).Add(-rivalSlack))
+	for other, written := range s.written {
+		if other != t.Number && written.After(since) {
+			number = max(number, other)
 		}
 	}
-	return h, nil
+	return number
 }
 
-// anyEpoch stands for that of a set of which it is not known.
-const anyEpoch = math.MaxUint64 - 1
-
-func divergedNow(cuts []snapshot.Cut, set topology.GTIDSet) topology.GTIDSet {
-	return snapshot.Diverged(cuts, anyEpoch, set)
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
 }
 
-// survives says whether a transaction of a segment is part of the history that is told.
-func (h *History) survives(s Segment, gtid topology.GTIDSet) bool {
-	diverged, doubtful := snapshot.Sift(h.cuts, s.Epoch, gtid)
-	if doubtful.Empty() {
-		return diverged.Empty()
+// Play gives the events of the history to yield, in order: of each segment the format description, then its transactions. It
+// leaves out the transactions in has, and does not read segments that hold no others.
+func (h *History) Play(ctx context.Context, has topology.GTIDSet, yield func(Event) error) error {
+	var steps []step
+	var places []segmentAt
+	for _, s := range h.steps {
+		if s.begins, s.continues = s.begins.Minus(has), s.continues.Minus(has); !s.begins.Empty() || !s.continues.Empty() {
+			steps, places = append(steps, s), append(places, s.segmentAt)
+		}
 	}
-	return !slices.ContainsFunc(h.retractions, func(r Retraction) bool { return s.Seq < r.Before && r.GTIDs.Contains(gtid) })
-}
-
-// until is the time until which the store has all of history, of which newest is
-// the time of the last transaction, and seen are all.
-func (h *History) until(ctx context.Context, newest time.Time, seen topology.GTIDSet) (time.Time, error) {
-	idle, err := getCaughtUp(ctx, h.request.Store, h.request.Product)
-	if err != nil {
-		return time.Time{}, err
-	}
-	missing := idle.GTIDs.Minus(seen)
-	if idle.At.After(newest) && missing.Minus(divergedNow(h.cuts, missing)).Empty() {
-		return idle.At, nil
-	}
-	return newest, nil
-}
-
-// Play gives the events of the history to yield, in order: of each segment the
-// format description, then its transactions that are wanted.
-func (h *History) Play(ctx context.Context, yield func(Event) error) error {
-	w := &walk{h: h}
-	if err := w.segments(ctx, yield); err != nil {
-		return err
-	}
-	if !w.taken.Equal(h.GTIDs) { // the store was changed meanwhile
-		return fmt.Errorf("%w: it changed while it was read", ErrHistory)
+	for segment, err := range read(ctx, places) {
+		s := steps[0]
+		steps = steps[1:]
+		if err != nil {
+			return inStore(s.shelf.Name, err)
+		}
+		wanted := !s.continues.Empty()
+		err = segment.Each(func(e Event) error {
+			if e.Begins {
+				wanted = s.begins.Contains(e.GTID)
+			}
+			if !wanted && !e.Format {
+				return nil
+			}
+			return yield(e)
+		})
+		if err != nil {
+			return err
+		}
 	}
 	return nil
-}
-
-// firstNeeded is the place of the first segment that may hold something that from
-// lacks: the last one before which there is nothing that from lacks, or the one in
-// which its first transaction began.
-func firstNeeded(ctx context.Context, r HistoryRequest, ids []SegmentID, cuts []snapshot.Cut) (int, error) {
-	var failure error
-	after := sort.Search(len(ids), func(i int) bool {
-		if failure != nil {
-			return true
-		}
-		s, err := GetSegment(ctx, r.Store, r.Codec, r.Product, ids[i])
-		if err != nil {
-			failure = err
-			return true
-		}
-		return !lacking(s, r.From, cuts).Empty()
-	})
-	// Its first transaction may have begun in an earlier one.
-	for first := max(0, after-1); failure == nil; first-- {
-		if first == 0 || first >= len(ids) {
-			return 0, nil
-		}
-		s, err := GetSegment(ctx, r.Store, r.Codec, r.Product, ids[first])
-		if err == nil && !s.Continues {
-			return first, nil
-		}
-		failure = err
-	}
-	return 0, failure
-}
-
-// lacking are the transactions before a segment that a set lacks, but for those
-// that did not survive a promotion.
-func lacking(s Segment, set topology.GTIDSet, cuts []snapshot.Cut) topology.GTIDSet {
-	missing := s.Previous.Minus(set)
-	return missing.Minus(divergedNow(cuts, missing))
 }
 
 // ReplayUser is what a server that replays a history logs in to its source as, which

@@ -1,6 +1,7 @@
 package binlog
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -16,14 +17,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Segment is a piece of the binary log in the store: what was shipped at once.
+// segmentFormat is the version of what is written. A reader refuses a higher one.
+const segmentFormat = 1
+
+// Segment is a piece of the binary log in the store: what was shipped at once. One without events marks a gap.
 type Segment struct {
 	Format  int    `json:"format"`
 	Product string `json:"product"`
-	// Epoch is the chain's when the segment was begun, as the shipper knew it. Seq counts
-	// the segments of the product from 1, over all epochs, without a gap.
-	Epoch uint64 `json:"epoch"`
-	Seq   uint64 `json:"seq"`
+	SegmentID
 	// UUID is that of the server whose log it is.
 	UUID string `json:"uuid"`
 	// Previous are all transactions before it: those that the segments before hold, and those
@@ -40,68 +41,121 @@ type Segment struct {
 	Unfinished string `json:"unfinished,omitempty"`
 	// Gap says why something is missing between the segment before it and this one.
 	Gap string `json:"gap,omitempty"`
+	// Run and Tip are carried from segment to segment, so that the last one tells all that a shipper needs to go on.
+	Run Run `json:"run,omitzero"`
+	Tip Tip `json:"tip,omitzero"`
 	// SHA256 is of Events as stored, hexadecimal.
-	SHA256 string `json:"sha256"`
+	SHA256 string `json:"sha256,omitempty"`
+
 	// Events are laid out as rows of a chunk: a raw format description, then events as closeEvent has them.
 	Events []byte `json:"-"`
 }
 
-// SegmentPrefix is that of all segments of a product; they sort by epoch and number.
-func SegmentPrefix(product string) string { return snapshot.Prefix(product) + "binlog/" }
-
-// SegmentKey is the key of a segment.
-func SegmentKey(product string, epoch, seq uint64) string {
-	return fmt.Sprintf("%s%010d/%012d", SegmentPrefix(product), epoch, seq)
+// Run is the beginning of an unbroken part of the log: its very beginning, or the end of a gap.
+type Run struct {
+	// Needs is what a snapshot must hold so that the log from here on can be replayed on it.
+	Needs topology.GTIDSet `json:"needs,omitzero"`
+	// Gap says what is missing before. Until is the time up to which the log before the gap is whole, zero if that is not known.
+	Gap   string    `json:"gap,omitempty"`
+	Until time.Time `json:"until,omitzero"`
 }
 
+// Tip is the last transaction that was shipped. Its time tells it from another one that has been given the same GTID.
+type Tip struct {
+	GTID      topology.GTIDSet `json:"gtid"`
+	Committed time.Time        `json:"committed"`
+}
+
+// whole returns all transactions up to the segment's end.
+func (s Segment) whole() topology.GTIDSet { return s.Previous.Union(s.GTIDs) }
+
 // SegmentID is what a segment's key says of it.
-type SegmentID struct{ Epoch, Seq uint64 }
+type SegmentID struct {
+	Timeline uint64 `json:"timeline,omitempty"`
+	// Epoch is the chain's when the segment was begun, as the shipper knew it. Seq counts
+	// the segments of a timeline from 1, over all epochs, without a gap.
+	Epoch uint64 `json:"epoch"`
+	Seq   uint64 `json:"seq"`
+}
+
+// SegmentPrefix is that of all segments of a product; they sort by timeline, epoch and number.
+func SegmentPrefix(product string) string { return snapshot.Prefix(product) + "binlog/" }
+
+// Key is the segment's key.
+func (id SegmentID) Key(product string) string {
+	return fmt.Sprintf("%s%s%010d/%012d", SegmentPrefix(product), snapshot.TimelinePart(id.Timeline), id.Epoch, id.Seq)
+}
 
 // Segments are the segments of a product in the store, in order.
 func Segments(ctx context.Context, store object.Store, product string) ([]SegmentID, error) {
+	ids, _, err := listSegments(ctx, store, product)
+	return ids, err
+}
+
+// listSegments also says when the latest segment of each timeline was written, by the store's clock.
+func listSegments(ctx context.Context, store object.Store, product string) ([]SegmentID, map[uint64]time.Time, error) {
 	entries, err := store.List(ctx, SegmentPrefix(product))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var ids []SegmentID
+	written := map[uint64]time.Time{}
 	for _, e := range entries {
-		var id SegmentID
-		rest := strings.TrimPrefix(e.Key, SegmentPrefix(product))
-		if _, err := fmt.Sscanf(rest, "%d/%d", &id.Epoch, &id.Seq); err == nil && SegmentKey(product, id.Epoch, id.Seq) == e.Key {
-			ids = append(ids, id)
+		timeline, rest := snapshot.CutTimelinePart(strings.TrimPrefix(e.Key, SegmentPrefix(product)))
+		id := SegmentID{Timeline: timeline}
+		if _, err := fmt.Sscanf(rest, "%d/%d", &id.Epoch, &id.Seq); err == nil && id.Key(product) == e.Key {
+			ids, written[timeline] = append(ids, id), e.Modified
 		}
 	}
-	return ids, nil
+	return ids, written, nil
 }
+
+// outline is the first line of an encrypted segment: its header, for a machine that has only the public key.
+type outline struct {
+	Segment Segment `json:"outline"`
+	// SHA256 is of what follows the line, hexadecimal.
+	SHA256 string `json:"sha256"`
+}
+
+const outlineMagic = `{"outline":`
 
 // PutSegment writes a segment where none is yet. That it is there already, as
 // happens when an answer was lost, is no error; another one is object.ErrConflict.
 func PutSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, s Segment) (bytes int64, err error) {
-	s.Format = snapshot.Format
-	s.SHA256 = hexSum(s.Events)
-	header, err := json.Marshal(s)
+	body, err := encodeSegment(codec, s)
 	if err != nil {
 		return 0, err
 	}
-	plain := append(binary.AppendUvarint(make([]byte, 0, len(header)+len(s.Events)+10), uint64(len(header))), header...)
-	sealed, err := codec.Seal(nil, append(plain, s.Events...))
-	if err != nil {
-		return 0, err
-	}
-	key := SegmentKey(s.Product, s.Epoch, s.Seq)
-	_, err = store.Put(ctx, key, sealed, object.IfAbsent)
+	key := s.Key(s.Product)
+	_, err = store.Put(ctx, key, body, object.IfAbsent)
 	if errors.Is(err, object.ErrConflict) {
-		there, readErr := GetSegment(ctx, store, codec, s.Product, SegmentID{s.Epoch, s.Seq})
+		there, readErr := store.Get(ctx, key)
 		if readErr != nil {
-			return 0, readErr
+			return 0, fmt.Errorf("%s: %w", key, readErr)
 		}
-		if there.SHA256 != s.SHA256 || !there.Previous.Equal(s.Previous) {
+		if hexSum(there.Body) != hexSum(body) {
 			return 0, fmt.Errorf("%s: another process ships the binary log of %s too; only one dump service may run for a product: %w",
 				key, s.Product, err)
 		}
 		err = nil
 	}
-	return int64(len(sealed)), err
+	return int64(len(body)), err
+}
+
+func encodeSegment(codec *snapshot.Codec, s Segment) ([]byte, error) {
+	s.Format, s.SHA256 = segmentFormat, hexSum(s.Events)
+	header, err := json.Marshal(s)
+	if err != nil {
+		return nil, err
+	}
+	plain := append(binary.AppendUvarint(make([]byte, 0, len(header)+len(s.Events)+10), uint64(len(header))), header...)
+	sealed, err := codec.Seal(nil, append(plain, s.Events...))
+	if err != nil || !codec.Encrypts() {
+		return sealed, err
+	}
+	s.SHA256 = "" // it would confirm a guess of the events
+	line, err := json.Marshal(outline{Segment: s, SHA256: hexSum(sealed)})
+	return append(append(line, '\n'), sealed...), err
 }
 
 func hexSum(data []byte) string {
@@ -109,68 +163,69 @@ func hexSum(data []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// GetSegment reads a segment. The error names it when it is missing (object.ErrNotFound)
-// or not what was written (ErrDamaged).
+// GetSegment reads a segment. The error names it when it is missing (object.ErrNotFound), encrypted for others
+// (snapshot.ErrSealed) or not what was written (snapshot.ErrDamaged).
 func GetSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, id SegmentID) (Segment, error) {
-	key := SegmentKey(product, id.Epoch, id.Seq)
-	stored, err := store.Get(ctx, key)
-	if err != nil {
-		return Segment{}, fmt.Errorf("segment %s of the binary log: %w", key, err)
-	}
-	plain, err := codec.Open(stored.Body)
-	if err != nil {
-		return Segment{}, fmt.Errorf("segment %s of the binary log: %w: %w", key, snapshot.ErrDamaged, err)
-	}
+	return getSegment(ctx, store, codec, product, id, true)
+}
+
+// GetHeader is GetSegment without the events. It verifies the whole object, and needs no private key unless a release before
+// 0.3.0 encrypted it.
+func GetHeader(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, id SegmentID) (Segment, error) {
+	s, err := getSegment(ctx, store, codec, product, id, false)
+	s.Events = nil
+	return s, err
+}
+
+func getSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, id SegmentID, events bool) (Segment, error) {
 	var s Segment
-	size, used := binary.Uvarint(plain)
-	if used <= 0 || size > uint64(len(plain)-used) {
-		return Segment{}, fmt.Errorf("segment %s of the binary log: %w", key, snapshot.ErrDamaged)
+	stored, err := store.Get(ctx, id.Key(product))
+	if err == nil {
+		s, err = decodeSegment(codec, stored.Body, events)
 	}
-	if err := json.Unmarshal(plain[used:used+int(size)], &s); err != nil {
-		return Segment{}, fmt.Errorf("segment %s of the binary log: %w: %w", key, snapshot.ErrDamaged, err)
-	}
-	s.Events = plain[used+int(size):]
+	s.Timeline = max(s.Timeline, snapshot.FirstTimeline)
 	switch {
-	case s.Format > snapshot.Format:
-		return Segment{}, fmt.Errorf("segment %s of the binary log is of format %d, which this version of failoverd does not know", key, s.Format)
-	case s.Product != product || s.Epoch != id.Epoch || s.Seq != id.Seq || s.SHA256 != hexSum(s.Events):
-		return Segment{}, fmt.Errorf("segment %s of the binary log: %w", key, snapshot.ErrDamaged)
+	case err != nil:
+	case s.Format > segmentFormat:
+		err = fmt.Errorf("it has format %d, and this failoverd knows %d: use a newer one", s.Format, segmentFormat)
+	case s.Product != product || s.Key(product) != id.Key(product):
+		err = snapshot.ErrDamaged
+	}
+	if err != nil {
+		return Segment{}, fmt.Errorf("segment %s of the binary log: %w", id.Key(product), err)
 	}
 	return s, nil
 }
 
-// CaughtUp says that nothing that was committed until some time was left to ship: until
-// then history is whole, though no transaction may be as young.
-type CaughtUp struct {
-	At    time.Time        `json:"at"`
-	GTIDs topology.GTIDSet `json:"gtids"`
+func decodeSegment(codec *snapshot.Codec, body []byte, events bool) (s Segment, err error) {
+	if bytes.HasPrefix(body, []byte(outlineMagic)) {
+		var line []byte
+		var o outline
+		if line, body, _ = bytes.Cut(body, []byte("\n")); !events {
+			if json.Unmarshal(line, &o) != nil || o.SHA256 != hexSum(body) {
+				return s, snapshot.ErrDamaged
+			}
+			return o.Segment, nil
+		}
+	}
+	plain, err := codec.Open(body)
+	if err != nil {
+		return s, err
+	}
+	size, used := binary.Uvarint(plain)
+	if used <= 0 || size > uint64(len(plain)-used) {
+		return s, snapshot.ErrDamaged
+	}
+	if err := json.Unmarshal(plain[used:used+int(size)], &s); err != nil {
+		return s, fmt.Errorf("%w: %w", snapshot.ErrDamaged, err)
+	}
+	if s.Events = plain[used+int(size):]; s.Format <= segmentFormat && s.SHA256 != hexSum(s.Events) {
+		return s, snapshot.ErrDamaged
+	}
+	return s, nil
 }
 
-// shippedPrefix is that of what is known of the segments of a product, which the sweep leaves alone.
-func shippedPrefix(product string) string { return snapshot.Prefix(product) + "shipped/" }
-
-func caughtUpKey(product string) string { return shippedPrefix(product) + "caught-up.json" }
-
-func putCaughtUp(ctx context.Context, store object.Store, product string, c CaughtUp) error {
-	body, err := json.Marshal(c)
-	if err != nil {
-		return err
-	}
-	_, err = store.Put(ctx, caughtUpKey(product), body, object.Always)
-	return err
-}
-
-// getCaughtUp gives the zero value where it was never written.
-func getCaughtUp(ctx context.Context, store object.Store, product string) (c CaughtUp, err error) {
-	stored, err := store.Get(ctx, caughtUpKey(product))
-	if errors.Is(err, object.ErrNotFound) {
-		return c, nil
-	}
-	if err != nil {
-		return c, err
-	}
-	if err := json.Unmarshal(stored.Body, &c); err != nil {
-		return c, fmt.Errorf("%s: %w: %w", caughtUpKey(product), snapshot.ErrDamaged, err)
-	}
-	return c, nil
+// unreadable says that an error is about one object, and the store is well.
+func unreadable(err error) bool {
+	return errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, snapshot.ErrSealed) || errors.Is(err, object.ErrNotFound)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/object"
@@ -18,12 +19,14 @@ type ShipRequest struct {
 	Store   object.Store
 	Codec   *snapshot.Codec
 	Product string
+	// Lineage leads to the timeline that the server is on. Nil means the first.
+	Lineage snapshot.Lineage
 	// Epoch is the chain's at present, as far as is known: it may lag behind by one, for what
 	// did not survive a promotion is told by it.
 	Epoch func() uint64
-	// Start is where history begins in a store that has none of it yet: what the oldest
-	// snapshot in it holds. Nil: with what comes from now on.
-	Start *topology.GTIDSet
+	// Starts are what the snapshots in the store hold, the oldest first. In a store without a log, history begins at the first
+	// that the server's log reaches back to, or else with what comes from now on.
+	Starts []topology.GTIDSet
 	// Every and Bytes close a segment; 5 s and 16 MiB when zero.
 	Every time.Duration
 	Bytes int
@@ -36,18 +39,15 @@ type ShipRequest struct {
 // Shipped is how far the binary log is in the store.
 type Shipped struct {
 	GTIDs topology.GTIDSet
-	// Newest is when the newest transaction in the store was committed. Until says that
-	// everything that the chain had at that time is there, as far as the server can tell.
-	Newest, Until time.Time
+	// Until says that everything that the chain had at that time is there, as far as the server can tell, and that the store
+	// says so too. It is zero if that is not known.
+	Until time.Time
 	// Segments and Bytes were written by this Ship.
 	Segments int
 	Bytes    int64
-	// Gap says what is missing just before what this Ship sends, empty for nothing.
-	Gap string
+	// Run is where the log that reaches Until begins.
+	Run Run
 }
-
-// idleNote is how often a store is told that there is nothing to ship.
-const idleNote = 30 * time.Second
 
 // Ship sends the binary log to a store, until ctx ends or something fails: start it
 // again then. It goes on where the store's last segment ends. A store that misses
@@ -58,6 +58,9 @@ func Ship(ctx context.Context, r ShipRequest) error {
 	r.Bytes = cmp.Or(r.Bytes, 16<<20)
 	if r.Now == nil {
 		r.Now = time.Now
+	}
+	if r.Lineage == nil {
+		r.Lineage = snapshot.Lineage{{Number: snapshot.FirstTimeline}}
 	}
 	s := &shipper{ShipRequest: r}
 	if err := s.resume(ctx); err != nil {
@@ -78,53 +81,87 @@ type shipper struct {
 	commit  time.Time
 	shipped Shipped
 	asked   time.Time // when the server's state was asked for
-	noted   time.Time
 }
 
-// resume finds where to go on.
+// ErrForked says that the server lacks transactions that were shipped on the timeline. Place tells where it belongs.
+var ErrForked = errors.New("the server is not on this timeline")
+
+// resume finds where to go on. It marks a gap at once, so that no restore takes the log before it for all that there is.
 func (s *shipper) resume(ctx context.Context) error {
+	t := s.Lineage.Last()
+	from, err := openShelf(ctx, &snapshot.Repository{Product: s.Product, Codec: s.Codec}, snapshot.NamedStore{Store: s.Store}, s.Lineage)
+	if err != nil {
+		return err
+	}
+	s.next = Segment{Product: s.Product, SegmentID: SegmentID{Timeline: t.Number, Epoch: s.Epoch(), Seq: 1}}
+	if ids := from.of(t.Number); len(ids) > 0 {
+		last := ids[len(ids)-1]
+		s.next.Epoch, s.next.Seq = max(s.next.Epoch, last.Epoch), last.Seq+1
+	}
+	found, err := s.goOn(ctx, from)
+	if err != nil {
+		return err
+	}
 	state, err := s.Log.State(ctx)
 	if err != nil {
 		return err
 	}
-	ids, err := Segments(ctx, s.Store, s.Product)
-	if err != nil {
-		return err
-	}
-	s.next = Segment{Product: s.Product, Epoch: s.Epoch(), Seq: 1, UUID: state.UUID}
-	if len(ids) == 0 {
+	s.next.UUID = state.UUID
+	if !found {
 		s.next.Previous = state.Executed
-		if s.Start != nil && s.Start.Contains(state.Purged) && state.Executed.Contains(*s.Start) {
-			s.next.Previous = *s.Start
+		for _, start := range slices.Backward(s.Starts) {
+			if start.Contains(state.Purged) && state.Executed.Contains(start) {
+				s.next.Previous = start
+			}
 		}
-		return nil
+		s.next.Run.Needs = s.next.Previous
+		if len(s.Starts) > 0 && !s.Starts[len(s.Starts)-1].Contains(s.next.Previous) {
+			s.next.Previous = s.Starts[len(s.Starts)-1] // so that the gap is marked
+		}
 	}
-	last, err := GetSegment(ctx, s.Store, s.Codec, s.Product, ids[len(ids)-1])
-	if err != nil {
+	if lost := s.next.Previous.Minus(state.Executed); !lost.Empty() {
+		return fmt.Errorf("%w: it does not have %s", ErrForked, lost)
+	}
+	if err := keepCaughtUp(ctx, s.Store, s.Product, t.Number); err != nil {
 		return err
 	}
-	s.next.Epoch, s.next.Seq = max(s.next.Epoch, last.Epoch), last.Seq+1
-	s.shipped.Newest = last.Last
-	whole := last.Previous.Union(last.GTIDs)
-	s.next.Previous = whole.Common(state.Executed).Union(state.Purged)
-	if missing := state.Purged.Minus(whole); !missing.Empty() {
-		s.next.Gap = fmt.Sprintf("the server's binary log no longer has %s", missing)
+	if missing := state.Purged.Minus(s.next.Previous); !missing.Empty() {
+		s.next.Previous, s.next.Gap = s.next.Previous.Union(missing), fmt.Sprintf("the server's binary log no longer has %s", missing)
+		s.next.Run = Run{Needs: s.next.Previous, Gap: s.next.Gap, Until: s.shipped.Until}
+		return s.close(ctx)
 	}
-	if lost := whole.Minus(state.Executed); !lost.Empty() {
-		s.next.Gap = joined(s.next.Gap, fmt.Sprintf("the server does not have %s, which were shipped", lost))
-		if err := putRetraction(ctx, s.Store, s.Product, Retraction{Before: s.next.Seq, GTIDs: lost}); err != nil {
-			return err
-		}
-	}
-	s.shipped.Gap = s.next.Gap
+	s.report()
 	return nil
 }
 
-func joined(a, b string) string {
-	if a == "" {
-		return b
+// goOn takes over from the last segment of the lineage. It reports whether one can be read.
+func (s *shipper) goOn(ctx context.Context, from *shelf) (bool, error) {
+	for at, t := range slices.Backward(s.Lineage) {
+		ids := from.of(t.Number)
+		if len(ids) == 0 {
+			continue
+		}
+		last, found, err := from.headerUpTo(ctx, ids)
+		if !found {
+			return false, err
+		}
+		s.next.Previous, s.next.Run = s.Lineage.Inherited(at, last.whole()), last.Run
+		s.next.Run.Needs = s.Lineage.Inherited(at, last.Run.Needs)
+		switch {
+		case last.SegmentID != ids[len(ids)-1]: // a restore stops at the segment that cannot be read
+			s.next.Run = Run{Needs: s.next.Previous, Gap: "segment " + ids[len(ids)-1].Key(s.Product) + " cannot be read"}
+		case last.Gap != "" && last.Run.Gap == "": // of a release before 0.3.0
+			s.next.Run = Run{Needs: last.Previous, Gap: last.Gap}
+		}
+		if note := from.notes[t.Number]; t.Number == s.next.Timeline {
+			s.next.Tip, s.shipped.Until = last.Tip, later(last.Last, last.Tip.Committed)
+			if s.next.Previous.Contains(note.GTIDs) {
+				s.shipped.Until = later(s.shipped.Until, note.At)
+			}
+		}
+		return true, nil
 	}
-	return a + "; " + b
+	return false, nil
 }
 
 func (s *shipper) event(ctx context.Context, e Event) error {
@@ -148,7 +185,7 @@ func (s *shipper) event(ctx context.Context, e Event) error {
 	s.next.Events = snapshot.AppendRow(s.next.Events, s.packed)
 	if e.Ends {
 		s.inside = false
-		s.next.GTIDs = s.next.GTIDs.Union(s.current)
+		s.next.GTIDs, s.next.Tip = s.next.GTIDs.Union(s.current), Tip{s.current, s.commit}
 		if s.next.First.IsZero() || s.commit.Before(s.next.First) {
 			s.next.First = s.commit
 		}
@@ -173,7 +210,7 @@ func (s *shipper) idle(ctx context.Context) error {
 			return err
 		}
 	}
-	if now.Sub(s.asked) < time.Second {
+	if now.Sub(s.asked) < s.Every {
 		return nil
 	}
 	s.asked = now
@@ -181,17 +218,12 @@ func (s *shipper) idle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.shipped.GTIDs = s.next.Previous
-	if !s.next.Previous.Contains(state.Executed) || !state.Fresh.After(s.shipped.Until) {
-		s.report()
-		return nil
-	}
-	s.shipped.Until = state.Fresh
-	if now.Sub(s.noted) >= idleNote {
-		if err := putCaughtUp(ctx, s.Store, s.Product, CaughtUp{At: state.Fresh, GTIDs: s.next.Previous}); err != nil {
+	if s.next.Previous.Contains(state.Executed) && state.Fresh.After(s.shipped.Until) {
+		note := caughtUp{Timeline: s.next.Timeline, At: state.Fresh, GTIDs: s.next.Previous}
+		if err := putCaughtUp(ctx, s.Store, caughtUpKey(s.Product), note); err != nil {
 			return err
 		}
-		s.noted = now
+		s.shipped.Until = state.Fresh
 	}
 	s.report()
 	return nil
@@ -209,59 +241,17 @@ func (s *shipper) close(ctx context.Context) error {
 	}
 	s.shipped.Segments++
 	s.shipped.Bytes += bytes
-	if !s.next.Last.IsZero() {
-		s.shipped.Newest = s.next.Last
-		if s.next.Last.After(s.shipped.Until) {
-			s.shipped.Until = s.next.Last
-		}
-	}
-	s.next = Segment{Product: s.Product, Epoch: s.next.Epoch, Seq: s.next.Seq + 1, UUID: s.next.UUID,
-		Previous: s.next.Previous.Union(s.next.GTIDs), Events: s.next.Events[:0]}
-	s.shipped.GTIDs = s.next.Previous
+	s.shipped.Until = later(s.shipped.Until, s.next.Last)
+	s.next = Segment{Product: s.Product, SegmentID: s.next.SegmentID, UUID: s.next.UUID, Previous: s.next.whole(), Run: s.next.Run,
+		Tip: s.next.Tip, Events: s.next.Events[:0]}
+	s.next.Seq++
 	s.report()
 	return nil
 }
 
 func (s *shipper) report() {
+	s.shipped.GTIDs, s.shipped.Run = s.next.Previous, s.next.Run
 	if s.Report != nil {
 		s.Report(s.shipped)
 	}
-}
-
-// Log is a server's binary log as it is.
-type Log interface {
-	// State says what the server has. The log holds what is executed and not purged.
-	State(ctx context.Context) (State, error)
-	// Follow gives the events of all transactions but those in without to yield, in the
-	// order of the log, and goes on with what is written later. Each time there is no
-	// more for the moment it calls idle. It ends with the first error of either, or of
-	// its own: ErrPurged when the log lacks what was asked for.
-	Follow(ctx context.Context, without topology.GTIDSet, yield func(Event) error, idle func() error) error
-}
-
-// ErrPurged says that a server no longer has a part of its binary log.
-var ErrPurged = errors.New("the server no longer has that part of its binary log")
-
-// State is what a server holds.
-type State struct {
-	UUID             string
-	Executed, Purged topology.GTIDSet
-	// Fresh says that Executed has everything that the server's source had at that time; zero when that is not known. A
-	// server that takes writes itself is always up to date.
-	Fresh time.Time
-}
-
-// Event is one event of a binary log.
-type Event struct {
-	// Raw is the event without a checksum, good during the call only.
-	Raw []byte
-	// Format says that it tells how to read what follows, and belongs to no transaction.
-	Format bool
-	// Begins says that it is the first of a transaction, GTID which, and Committed when that
-	// was committed first, by the clock of the server that did.
-	Begins    bool
-	GTID      topology.GTIDSet
-	Committed time.Time
-	// Ends says that it is the last of its transaction.
-	Ends bool
 }

@@ -3,244 +3,304 @@ package binlog
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// walk goes through the segments of a history and keeps what is wanted of them.
+// walk goes through the segments of a lineage and notes in a History what is wanted of them.
 type walk struct {
-	h     *History
-	yield func(Event) error // nil: only look
+	HistoryRequest
+	h       *History
+	shelves []*shelf
 
-	seen    topology.GTIDSet // all that was met, with From
-	taken   topology.GTIDSet
-	leftOut topology.GTIDSet
-	last    time.Time
-	newest  time.Time
-	read    int
-	bytes   int64
-	ended   bool // the target is reached
+	at    int              // the timeline's place in the lineage
+	met   topology.GTIDSet // From, and all that was taken or left out
+	ended bool             // the target is reached
+	open  *transaction
+}
 
-	open    bool   // in the midst of a transaction
-	began   uint64 // the number of the segment that it began in
-	gtid    topology.GTIDSet
-	commit  time.Time
-	take    bool
-	suspect bool     // it did not survive, unless it is empty
-	held    [][]byte // of a suspect
-	events  int
+// transaction is one whose end has not been read yet.
+type transaction struct {
+	gtid      topology.GTIDSet
+	committed time.Time
+	began     int // its first step
+	events    int
+	// suspect says that it did not survive a promotion, unless it is empty: a master fills such GTIDs with empty transactions.
+	suspect bool
 }
 
 // emptyEvents are the events of a transaction that changes nothing: its name, BEGIN and COMMIT.
 const emptyEvents = 3
 
-func (w *walk) segments(ctx context.Context, yield func(Event) error) error {
-	w.yield = yield
-	w.seen = w.h.request.From
-	var before *Segment
-	for _, id := range w.h.ids {
-		s, err := GetSegment(ctx, w.h.request.Store, w.h.request.Codec, w.h.request.Product, id)
-		if err != nil {
-			return err
-		}
-		if err := w.follows(before, s); err != nil {
-			return err
-		}
-		if err := w.segment(s); err != nil {
-			return err
-		}
-		w.read++
-		w.bytes += int64(len(s.Events))
+// errStop ends the reading of a timeline: at the target, or at the fork.
+var errStop = errors.New("nothing more is wanted")
+
+// lineage walks from the snapshot's timeline to the last one.
+func (w *walk) lineage(ctx context.Context) error {
+	from := max(w.FromTimeline, snapshot.FirstTimeline)
+	first := slices.IndexFunc(w.Lineage, func(t snapshot.Timeline) bool { return t.Number == from })
+	if first < 0 {
+		return fmt.Errorf("%w: timeline %d does not descend from timeline %d", ErrHistory, w.Lineage.Last().Number, from)
+	}
+	var stuck error // a later timeline may hold what an ancestor lacks
+	for w.at = first; w.at < len(w.Lineage); w.at++ {
+		err := w.timeline(ctx)
 		if w.ended {
 			return nil
 		}
-		w.seen = w.seen.Union(s.GTIDs)
-		if s.Last.After(w.newest) {
-			w.newest = s.Last
+		if stuck = cmp.Or(stuck, err); err != nil && w.isLast() {
+			return stuck
 		}
-		s.Events = nil
-		before = &s
 	}
-	w.abandon()
-	return nil
-}
-
-// follows checks that nothing is missing before a segment.
-func (w *walk) follows(before *Segment, s Segment) error {
-	key := SegmentKey(s.Product, s.Epoch, s.Seq)
-	if before != nil && s.Seq != before.Seq+1 {
-		return fmt.Errorf("%w: segments %d to %d are missing before %s", ErrHistory, before.Seq+1, s.Seq-1, key)
-	}
-	if missing := lacking(s, w.seen, w.h.cuts); !missing.Empty() {
-		why := cmp.Or(s.Gap, "no segment has them")
-		return fmt.Errorf("%w: %s is missing before %s: %s", ErrHistory, missing, key, why)
-	}
-	if s.Continues && before != nil && before.Unfinished == "" {
-		return fmt.Errorf("%w: %s continues a transaction whose beginning is missing", ErrHistory, key)
-	}
-	if !s.Continues {
-		w.abandon()
+	w.at--
+	if err := w.checkEnd(); err != nil {
+		return cmp.Or(stuck, err)
 	}
 	return nil
 }
 
-// abandon notes that a transaction does not continue where the log does: it was sent again, or never completed.
-func (w *walk) abandon() {
-	if w.open && w.yield == nil {
-		w.h.abandoned[w.began] = true
-	}
-	w.drop()
+func (w *walk) isLast() bool { return w.at == len(w.Lineage)-1 }
+
+// atFork says that an ancestor has given all that the later timelines inherit.
+func (w *walk) atFork() bool {
+	return !w.isLast() && w.met.Contains(w.Lineage.Inherited(w.at, w.Lineage[w.at+1].Fork))
 }
 
-func (w *walk) drop() { w.open, w.take, w.suspect, w.held = false, false, false, nil }
-
-// segment takes the events of one segment.
-func (w *walk) segment(s Segment) error {
-	first := true
-	err := snapshot.EachRow(s.Events, func(stored []byte) error {
-		if first {
-			first = false
-			return w.send(Event{Raw: stored, Format: true})
+// timeline reads the stores in turn, until none adds anything. It fails if a store is known to hold more than was read.
+func (w *walk) timeline(ctx context.Context) error {
+	defer w.noteIdleTime()
+	failures, someWhole := make([]error, len(w.shelves)), false
+	for i, idle := 0, 0; idle < len(w.shelves); i = (i + 1) % len(w.shelves) {
+		before := w.met
+		err := w.shelf(ctx, w.shelves[i])
+		if errors.Is(err, errStop) || w.atFork() {
+			w.skipped(failures)
+			return nil
 		}
-		e, err := openEvent(stored)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if idle++; !before.Equal(w.met) {
+			idle = 1
+		}
+		if err != nil {
+			failures[i] = inStore(w.shelves[i].Name, err)
+		}
+		someWhole = someWhole || err == nil
+	}
+	for i, s := range w.shelves {
+		behind, err := w.behind(ctx, s)
+		if err != nil && failures[i] == nil {
+			failures[i] = inStore(s.Name, err)
+		}
+		if behind || failures[i] != nil && !someWhole {
+			return failures[i]
+		}
+	}
+	w.skipped(failures)
+	return nil
+}
+
+// noteIdleTime moves Until to the last time at which the timeline had nothing more than was met.
+func (w *walk) noteIdleTime() {
+	t := w.Lineage[w.at]
+	for _, s := range w.shelves {
+		if note := s.notes[t.Number]; w.met.Contains(note.GTIDs) && w.Lineage.Inherited(w.at, note.GTIDs).Equal(note.GTIDs) {
+			w.h.Until = later(w.h.Until, note.At)
+		}
+	}
+}
+
+func (w *walk) skipped(failures []error) {
+	w.h.Skipped = append(w.h.Skipped, slices.DeleteFunc(failures, func(err error) bool { return err == nil })...)
+}
+
+// behind reports whether a store knows of transactions of the timeline that were not met. Then there is an error that names them.
+func (w *walk) behind(ctx context.Context, s *shelf) (bool, error) {
+	t := w.Lineage[w.at]
+	last, _, err := s.headerUpTo(ctx, s.of(t.Number))
+	if err != nil {
+		return false, err
+	}
+	if missing := w.lacking(s, last, last.whole().Union(s.notes[t.Number].GTIDs)); !missing.Empty() {
+		return true, fmt.Errorf("%w: %s were shipped, and no segment has them", ErrHistory, missing)
+	}
+	return false, nil
+}
+
+// lacking returns the transactions of a set, known at a segment, that belong to the history and were not met.
+func (w *walk) lacking(s *shelf, in Segment, set topology.GTIDSet) topology.GTIDSet {
+	missing := w.Lineage.Inherited(w.at, set).Minus(w.met)
+	return missing.Minus(s.lost(w.Lineage[w.at], in, later(in.First, in.Tip.Committed), missing))
+}
+
+// checkEnd says what the end of the log lacks of the target.
+func (w *walk) checkEnd() error {
+	t := w.Lineage.Last()
+	switch missing := t.Fork.Minus(w.met); {
+	case !missing.Empty() && w.FromTimeline != t.Number:
+		return fmt.Errorf("%w: timeline %d began with %s, and no segment has them", ErrHistory, t.Number, missing)
+	case !w.h.LeftOut.Common(w.ToGTIDs.Union(w.Before)).Empty():
+		return fmt.Errorf("%w: %s did not survive a promotion", ErrHistory, w.h.LeftOut.Common(w.ToGTIDs.Union(w.Before)))
+	case !w.ToGTIDs.Empty() || !w.Before.Empty():
+		return fmt.Errorf("%w: timeline %d does not hold %s", ErrHistory, t.Number, w.ToGTIDs.Union(w.Before).Minus(w.met))
+	case w.ToTime.After(w.h.Until) && w.h.Until.IsZero():
+		return fmt.Errorf("%w: nothing was shipped after the snapshot", ErrHistory)
+	case w.ToTime.After(w.h.Until):
+		return fmt.Errorf("%w: it was shipped until %s", ErrHistory, w.h.Until.UTC().Format(time.RFC3339Nano))
+	}
+	return nil
+}
+
+// shelf reads one store's segments of the timeline, from the first that may hold something new.
+func (w *walk) shelf(ctx context.Context, s *shelf) error {
+	defer func() { w.open = nil }()
+	ids := s.of(w.Lineage[w.at].Number)
+	first, err := s.first(ctx, ids, func(header Segment) bool {
+		beyondFork := !w.Lineage.Inherited(w.at, header.Previous).Equal(header.Previous)
+		return !w.lacking(s, header, header.Previous).Empty() || beyondFork && w.atFork()
+	})
+	if err != nil {
+		return err
+	}
+	var before *Segment
+	for segment, err := range read(ctx, s.at(ids[first:])) {
+		if err == nil {
+			err = w.follows(s, before, segment)
+		}
+		if err == nil {
+			err = w.segment(s, segment)
+		}
 		if err != nil {
 			return err
 		}
-		return w.event(s, e)
-	})
-	if err != nil && !errors.Is(err, errEnded) {
-		return fmt.Errorf("segment %s of the binary log: %w", SegmentKey(s.Product, s.Epoch, s.Seq), err)
+		segment.Events = nil
+		before = &segment
 	}
 	return nil
 }
 
-// errEnded ends the walk where the target is.
-var errEnded = errors.New("the target is reached")
-
-func (w *walk) event(s Segment, e Event) error {
-	if e.Begins {
-		w.drop()
-		r := w.h.request
-		if !r.ToTime.IsZero() && e.Committed.After(r.ToTime) {
-			w.ended = true
-			return errEnded
+// follows checks that nothing is missing before a segment. A gap after ToTime ends the walk.
+func (w *walk) follows(s *shelf, before *Segment, segment Segment) error {
+	key := segment.Key(segment.Product)
+	if missing := w.lacking(s, segment, segment.Previous); !missing.Empty() {
+		why := "no segment has them"
+		switch {
+		case before != nil && segment.Seq != before.Seq+1:
+			why = fmt.Sprintf("segments %d to %d are missing", before.Seq+1, segment.Seq-1)
+		case segment.Gap != "":
+			why = segment.Gap
+			if before != nil {
+				w.h.Until = later(w.h.Until, segment.Run.Until)
+			}
 		}
-		w.open, w.gtid, w.commit, w.events, w.began = true, e.GTID, e.Committed, 0, s.Seq
-		if w.yield != nil && w.h.abandoned[s.Seq] && s.Unfinished == e.GTID.String() {
-			w.open = false
-			return nil
+		if w.ended = !w.ToTime.IsZero() && !w.ToTime.After(w.h.Until); w.ended {
+			return errStop
 		}
-		w.take = !r.From.Contains(e.GTID) && !w.taken.Contains(e.GTID)
-		w.suspect = w.take && !r.Diverged && !w.h.survives(s, e.GTID)
+		return fmt.Errorf("%w: %s is missing before %s: %s", ErrHistory, missing, key, why)
 	}
-	if !w.open {
-		return nil // the rest of a transaction that began before the first segment
+	w.met = w.met.Union(w.Lineage.Inherited(w.at, segment.Previous))
+	if segment.Continues && w.open != nil && (segment.Seq != before.Seq+1 || before.Unfinished == "") {
+		return fmt.Errorf("%w: a part of %s is missing before %s", ErrHistory, w.open.gtid, key)
 	}
-	w.events++
-	switch {
-	case !w.take:
-	case w.suspect:
-		if w.events <= emptyEvents {
-			w.held = append(w.held, append([]byte(nil), e.Raw...))
+	if !segment.Continues {
+		w.open = nil // it is sent again, or was never completed
+	}
+	for _, r := range s.retractions {
+		if segment.Timeline != snapshot.FirstTimeline || segment.Seq < r.Before || w.met.Contains(segment.GTIDs) {
+			continue
 		}
-	default:
-		if err := w.send(e); err != nil {
-			return err
+		if given := w.From.Common(r.GTIDs).Minus(segment.whole()); !given.Empty() {
+			return fmt.Errorf("%w: the snapshot holds %s, and %s goes on without them", ErrHistory, given, key)
 		}
 	}
-	if !e.Ends {
-		return nil
-	}
-	return w.end()
+	return nil
 }
 
-func (w *walk) end() error {
-	if w.take && w.suspect {
-		if w.events > emptyEvents {
-			w.leftOut = w.leftOut.Union(w.gtid)
-			w.take = false
-		}
-		for i, raw := range w.held {
-			if !w.take {
-				break
-			}
-			if err := w.send(Event{Raw: raw, Begins: i == 0, GTID: w.gtid, Committed: w.commit, Ends: i == len(w.held)-1}); err != nil {
+// segment takes the transactions of one segment.
+func (w *walk) segment(s *shelf, segment Segment) error {
+	w.h.steps = append(w.h.steps, step{segmentAt: segmentAt{s, segment.SegmentID}})
+	w.h.Segments++
+	w.h.Bytes += int64(len(segment.Events))
+	err := segment.Each(func(e Event) error {
+		if e.Begins {
+			if err := w.begin(s, segment, e); err != nil {
 				return err
 			}
 		}
-	}
-	if w.take {
-		w.taken = w.taken.Union(w.gtid)
-		if w.commit.After(w.last) {
-			w.last = w.commit
+		if w.open == nil || e.Format {
+			return nil
 		}
+		if w.open.events++; e.Ends {
+			return w.end()
+		}
+		return nil
+	})
+	switch {
+	case err == nil && !w.met.Contains(segment.GTIDs) && segment.Continues && !w.lacking(s, segment, segment.GTIDs).Empty():
+		return fmt.Errorf("%w: %s continues a transaction whose beginning is missing", ErrHistory, segment.Key(segment.Product))
+	case err != nil && !errors.Is(err, errStop):
+		return fmt.Errorf("segment %s of the binary log: %w", segment.Key(segment.Product), err)
 	}
-	w.drop()
-	r := w.h.request
-	if !r.ToGTIDs.Empty() && r.From.Union(w.taken).Contains(r.ToGTIDs) {
-		w.ended = true
-		return errEnded
+	return err
+}
+
+// begin decides on a transaction by its first event.
+func (w *walk) begin(s *shelf, segment Segment, e Event) error {
+	w.open = nil
+	t, late := w.Lineage[w.at], !w.ToTime.IsZero() && e.Committed.After(w.ToTime)
+	lost := !s.lost(t, segment, e.Committed, e.GTID).Empty()
+	switch {
+	case w.Lineage.Inherited(w.at, e.GTID).Empty():
+		if !lost {
+			return w.beyondFork(late)
+		}
+	case w.From.Contains(e.GTID) || w.h.GTIDs.Contains(e.GTID):
+		w.h.Until = later(w.h.Until, e.Committed)
+		return nil
+	}
+	if w.ended = late || e.GTID.Equal(w.Before); w.ended {
+		return errStop
+	}
+	w.open = &transaction{gtid: e.GTID, committed: e.Committed, began: len(w.h.steps) - 1, suspect: lost && !w.Diverged}
+	return nil
+}
+
+// beyondFork is called for a transaction that an ancestor has, and the lineage has not. late says that it is after ToTime.
+func (w *walk) beyondFork(late bool) error {
+	switch wasCurrent := !w.ToTime.IsZero() && w.ToTime.Before(w.Lineage[w.at+1].Began); {
+	case wasCurrent && !late:
+		w.h.Abandoned = w.Lineage[w.at].Number
+	case wasCurrent && w.atFork():
+		w.h.Until = later(w.h.Until, w.ToTime)
+	}
+	if w.atFork() {
+		return errStop
 	}
 	return nil
 }
 
-func (w *walk) send(e Event) error {
-	if w.yield == nil {
+// end takes the open transaction, or leaves it out.
+func (w *walk) end() error {
+	t, h := w.open, w.h
+	w.open, w.met = nil, w.met.Union(t.gtid)
+	if t.suspect && t.events > emptyEvents {
+		h.LeftOut = h.LeftOut.Union(t.gtid)
 		return nil
 	}
-	return w.yield(e)
-}
-
-// An event is stored with a byte before it that says whether a transaction begins
-// or ends with it, for this package does not know what is in events; with the first of a
-// transaction go its GTID and time of commit.
-const (
-	eventBegins = 1
-	eventEnds   = 2
-)
-
-func closeEvent(dst []byte, e Event) []byte {
-	flags := byte(0)
-	if e.Begins {
-		flags |= eventBegins
+	h.GTIDs, h.Last, h.Abandoned = h.GTIDs.Union(t.gtid), later(h.Last, t.committed), 0
+	h.Until = later(h.Until, t.committed)
+	h.steps[t.began].begins = h.steps[t.began].begins.Union(t.gtid)
+	for i := t.began + 1; i < len(h.steps); i++ {
+		h.steps[i].continues = t.gtid
 	}
-	if e.Ends {
-		flags |= eventEnds
+	if w.ended = !w.ToGTIDs.Empty() && w.From.Union(h.GTIDs).Contains(w.ToGTIDs); w.ended {
+		return errStop
 	}
-	dst = append(dst, flags)
-	if e.Begins {
-		dst = snapshot.AppendRow(dst, []byte(e.GTID.String()))
-		dst = binary.AppendVarint(dst, e.Committed.UnixMicro())
-	}
-	return append(dst, e.Raw...)
-}
-
-func openEvent(stored []byte) (e Event, err error) {
-	if len(stored) == 0 {
-		return e, snapshot.ErrDamaged
-	}
-	e.Begins, e.Ends = stored[0]&eventBegins != 0, stored[0]&eventEnds != 0
-	e.Raw = stored[1:]
-	if !e.Begins {
-		return e, nil
-	}
-	size, used := binary.Uvarint(e.Raw)
-	if used <= 0 || size > uint64(len(e.Raw)-used) {
-		return e, snapshot.ErrDamaged
-	}
-	if e.GTID, err = topology.ParseGTIDSet(string(e.Raw[used : used+int(size)])); err != nil {
-		return e, err
-	}
-	e.Raw = e.Raw[used+int(size):]
-	micros, used := binary.Varint(e.Raw)
-	if used <= 0 {
-		return e, snapshot.ErrDamaged
-	}
-	e.Committed, e.Raw = time.UnixMicro(micros).UTC(), e.Raw[used:]
-	return e, nil
+	return nil
 }

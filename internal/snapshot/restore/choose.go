@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/object"
@@ -22,6 +23,12 @@ type Wanted struct {
 	// ToTime stops the replay before the first later commit. ToGTIDs stops it once the server has all of these.
 	ToTime  time.Time
 	ToGTIDs topology.GTIDSet
+	// Before stops it before this one transaction.
+	Before topology.GTIDSet
+	// Timeline is the history to follow. 0 means the current one, or that of a named snapshot which is no part of it.
+	Timeline uint64
+	// Fits leaves out snapshots that this restore cannot use. It may be nil.
+	Fits func(snapshot.Manifest) bool
 	// SnapshotOnly skips the binary log after the snapshot.
 	SnapshotOnly bool
 	// IncludeDiverged also restores transactions that did not survive a promotion.
@@ -39,6 +46,8 @@ type Choice struct {
 	// From is the store that the snapshot is read from.
 	From     snapshot.NamedStore
 	Manifest snapshot.Manifest
+	// Timeline is the history that the restore follows.
+	Timeline snapshot.Timeline
 	// History is the binary log to replay after the snapshot. It is nil if there is no replay.
 	History *binlog.History
 
@@ -70,13 +79,28 @@ func (e *GoneError) Error() string {
 	return fmt.Sprintf("the restore of snapshot %s is unfinished, and no store has that snapshot any more", e.ID)
 }
 
-// Choose selects the snapshot and the binary log for a restore. An error wraps snapshot.ErrNoSnapshot, ErrDiverged,
-// binlog.ErrHistory or a GoneError. Even with an error, c.Manifest is set if a snapshot was found.
+// AmbiguousError means that two timelines could be meant.
+type AmbiguousError struct {
+	// Current is the one that a restore follows unless it is told otherwise.
+	Current, Other uint64
+	Why            string
+}
+
+func (e *AmbiguousError) Error() string { return e.Why }
+
+// ErrUnreadable means that a snapshot which cannot be read may hold more than the restore would bring.
+var ErrUnreadable = errors.New("a newer snapshot cannot be read")
+
+// Choose selects the snapshot and the binary log for a restore. It never chooses less than w asks for. An error wraps
+// snapshot.ErrNoSnapshot, snapshot.ErrNoTimeline, ErrDiverged, ErrUnreadable, binlog.ErrHistory, an AmbiguousError or a GoneError.
+// Even with an error, c.Manifest is set if a snapshot was found.
 func Choose(ctx context.Context, repository *snapshot.Repository, w Wanted) (c Choice, err error) {
 	c.codec = repository.Codec
-	if c.From, c.Manifest, err = findSnapshot(ctx, repository, w); err != nil {
+	s := &choosing{Wanted: w, repository: repository}
+	if c.From, c.Manifest, err = s.snapshot(ctx); err != nil {
 		return c, err
 	}
+	c.Timeline = s.line.Last()
 	if w.Snapshot == "" && w.Unfinished != nil {
 		if err := c.chooseUnfinished(ctx, repository, w); err != nil {
 			return c, err
@@ -85,12 +109,16 @@ func Choose(ctx context.Context, repository *snapshot.Repository, w Wanted) (c C
 	if !c.Manifest.Diverged.Empty() && !w.IncludeDiverged {
 		return c, fmt.Errorf("snapshot %s: %w: %s", c.Manifest.ID, ErrDiverged, c.Manifest.Diverged)
 	}
+	if c.Manifest.Diverged.Empty() && !s.line.Holds(c.Manifest) {
+		return c, fmt.Errorf("%w: snapshot %s is on timeline %d, and no part of timeline %d", binlog.ErrHistory, c.Manifest.ID,
+			c.Manifest.Timeline, c.Timeline.Number)
+	}
 	if w.LeasePurpose != "" {
 		// The lease is optional: without it, a prune can at worst make the restore fail.
 		c.lease, _ = snapshot.Hold(ctx, c.From.Store, repository.Product, c.Manifest.ID, w.LeasePurpose)
 	}
 	if !w.SnapshotOnly {
-		if c.History, err = longestHistory(ctx, repository, c, w); err != nil {
+		if c.History, err = s.history(ctx, c.Manifest); err != nil {
 			c.Release()
 			c.lease = nil
 		}
@@ -98,23 +126,103 @@ func Choose(ctx context.Context, repository *snapshot.Repository, w Wanted) (c C
 	return c, err
 }
 
-// findSnapshot returns the named snapshot, or else the newest one before the wanted point in time, and its store.
-func findSnapshot(ctx context.Context, repository *snapshot.Repository, w Wanted) (snapshot.NamedStore, snapshot.Manifest, error) {
-	switch {
-	case w.Snapshot != "":
-		return repository.Find(ctx, w.Snapshot, time.Time{})
-	case w.ToGTIDs.Empty():
-		return repository.Find(ctx, "", w.ToTime)
+// choosing is the state of one call of Choose.
+type choosing struct {
+	Wanted
+	repository *snapshot.Repository
+	timelines  snapshot.Timelines
+	line       snapshot.Lineage
+	held       []snapshot.StoredSnapshot
+	unread     []error
+}
+
+// snapshot returns the named snapshot, or else the newest one of the lineage before the wanted point, and its store.
+func (s *choosing) snapshot(ctx context.Context) (from snapshot.NamedStore, m snapshot.Manifest, err error) {
+	if s.timelines, err = s.repository.Timelines(ctx); err != nil {
+		return from, m, err
 	}
-	held, errs := repository.List(ctx)
-	for i := len(held) - 1; i >= 0; i-- {
-		if h := held[i]; h.Diverged.Empty() && w.ToGTIDs.Contains(h.GTIDs) {
-			return repository.Place(h.Places[0]), h.Manifest, nil
+	if s.line, err = s.timelines.Lineage(s.Timeline); err != nil {
+		return from, m, err
+	}
+	s.held, s.unread = s.repository.List(ctx)
+	if s.Snapshot != "" {
+		if from, m, err = s.repository.Find(ctx, s.Snapshot, time.Time{}); err == nil && s.Timeline == 0 && (s.SnapshotOnly || !s.line.Holds(m)) {
+			s.line, err = s.timelines.Lineage(m.Timeline) // the name says which history is meant
+		}
+		return from, m, err
+	}
+	for _, h := range slices.Backward(s.held) {
+		if s.precedes(h.Manifest) && (s.Fits == nil || s.Fits(h.Manifest)) {
+			return s.repository.Find(ctx, h.ID, time.Time{})
 		}
 	}
-	return snapshot.NamedStore{}, snapshot.Manifest{}, errors.Join(append(errs,
-		fmt.Errorf("%w: every snapshot holds transactions that are not in --to-gtid %s: give the complete set, as gtid_executed shows it",
-			snapshot.ErrNoSnapshot, w.ToGTIDs))...)
+	if !s.ToGTIDs.Empty() && len(s.held) > 0 {
+		return from, m, errors.Join(append(s.unread,
+			fmt.Errorf("%w: every snapshot holds transactions that are not in --to-gtid %s: give the complete set, as gtid_executed shows it",
+				snapshot.ErrNoSnapshot, s.ToGTIDs))...)
+	}
+	if _, _, err = s.repository.Find(ctx, "", s.ToTime); err == nil { // else it knows the reason best
+		err = fmt.Errorf("%w: timeline %d has none that precedes that point and suits this restore", snapshot.ErrNoSnapshot,
+			s.line.Last().Number)
+	}
+	return from, m, err
+}
+
+// precedes reports whether a snapshot is a moment of the wanted history.
+func (s *choosing) precedes(m snapshot.Manifest) bool {
+	return m.Diverged.Empty() && s.line.Holds(m) && (s.ToTime.IsZero() || !m.Point.After(s.ToTime)) &&
+		(s.ToGTIDs.Empty() || s.ToGTIDs.Contains(m.GTIDs)) && (s.Before.Empty() || !m.GTIDs.Contains(s.Before))
+}
+
+// history returns the binary log to replay after a snapshot.
+func (s *choosing) history(ctx context.Context, m snapshot.Manifest) (*binlog.History, error) {
+	h, err := binlog.FindHistory(ctx, binlog.HistoryRequest{Repository: s.repository, Lineage: s.line, From: m.GTIDs,
+		FromTimeline: m.Timeline, ToTime: s.ToTime, ToGTIDs: s.ToGTIDs, Before: s.Before, Diverged: s.IncludeDiverged})
+	if err != nil {
+		return nil, err
+	}
+	if err := s.ambiguity(h); err != nil {
+		return nil, err
+	}
+	if s.ToTime.IsZero() && s.ToGTIDs.Empty() && s.Before.Empty() {
+		return h, s.shortfall(ctx, m, h)
+	}
+	return h, nil
+}
+
+// ambiguity says why the person has to name the timeline, if they have not.
+func (s *choosing) ambiguity(h *binlog.History) error {
+	t := s.line.Last()
+	switch {
+	case s.Timeline != 0 || t.Number != s.timelines.Current().Number:
+	case h.Abandoned != 0:
+		return &AmbiguousError{t.Number, h.Abandoned, fmt.Sprintf("at that time the database was on timeline %d, and had changes that "+
+			"the current timeline %d gave up", h.Abandoned, t.Number)}
+	case h.Rival != 0:
+		return &AmbiguousError{t.Number, h.Rival, fmt.Sprintf("two dump services wrote to the store until the end, one on timeline %d "+
+			"and one on timeline %d", h.Rival, t.Number)}
+	}
+	return nil
+}
+
+// shortfall says what a newer snapshot shows to be missing from a restore to the end.
+func (s *choosing) shortfall(ctx context.Context, m snapshot.Manifest, h *binlog.History) error {
+	reached := m.GTIDs.Union(h.GTIDs).Union(h.LeftOut)
+	for _, newer := range s.held {
+		if newer.Point.After(m.Point) && s.precedes(newer.Manifest) && !reached.Contains(newer.GTIDs) {
+			return fmt.Errorf("%w: snapshot %s holds %s, and no segment has them", binlog.ErrHistory, newer.ID, newer.GTIDs.Minus(reached))
+		}
+	}
+	if len(s.unread) == 0 || s.line.Last().Number != s.timelines.Current().Number {
+		return nil
+	}
+	newest := s.repository.NewestName(ctx)
+	began, _ := snapshot.TimeOfID(newest)
+	listed := slices.ContainsFunc(s.held, func(h snapshot.StoredSnapshot) bool { return h.ID == newest })
+	if !listed && began.After(m.Point) && began.After(h.Until) {
+		return fmt.Errorf("%w, and the binary log does not reach it: %w", ErrUnreadable, errors.Join(s.unread...))
+	}
+	return nil
 }
 
 // chooseUnfinished changes the choice to the snapshot of an interrupted restore, if the target server holds one.
@@ -131,28 +239,4 @@ func (c *Choice) chooseUnfinished(ctx context.Context, repository *snapshot.Repo
 		c.From, c.Manifest = place, m
 	}
 	return err
-}
-
-// longestHistory returns the binary log to replay after c's snapshot, from the store that has the most transactions of it.
-// If no store has a usable log, it returns the first store's error.
-func longestHistory(ctx context.Context, repository *snapshot.Repository, c Choice, w Wanted) (best *binlog.History, first error) {
-	request := binlog.HistoryRequest{Codec: repository.Codec, Product: repository.Product, From: c.Manifest.GTIDs, ToTime: w.ToTime,
-		ToGTIDs: w.ToGTIDs, Diverged: w.IncludeDiverged}
-	for i, p := range append([]snapshot.NamedStore{c.From}, repository.Places...) {
-		if i > 0 && p.Name == c.From.Name {
-			continue
-		}
-		request.Store = p.Store
-		h, err := binlog.FindHistory(ctx, request)
-		switch {
-		case err != nil && first == nil:
-			first = err
-		case err == nil && (best == nil || h.GTIDs.Count() > best.GTIDs.Count()):
-			best = h
-		}
-	}
-	if best != nil {
-		return best, nil
-	}
-	return nil, first
 }

@@ -90,7 +90,7 @@ func (s shelf) ship(t *testing.T, store object.Store, first, last int64) {
 	t.Helper()
 	start := topology.GTIDSpan(master, 1, first-1)
 	err := binlog.Ship(t.Context(), binlog.ShipRequest{Log: log{first, last}, Store: store, Codec: s.Codec, Product: "shop",
-		Epoch: func() uint64 { return 1 }, Start: &start, Bytes: 1,
+		Epoch: func() uint64 { return 1 }, Starts: []topology.GTIDSet{start}, Bytes: 1,
 		Now: func() time.Time { return noon.Add(5 * time.Hour) }})
 	require.ErrorIs(t, err, errEnd)
 }
@@ -148,8 +148,8 @@ func TestWhatCannotBeRestoredIsRefused(t *testing.T) {
 
 	// The last three transactions of the newest did not survive a promotion.
 	for _, p := range s.Places {
-		require.NoError(t, snapshot.PutCut(t.Context(), p.Store, "shop",
-			snapshot.Cut{Epoch: 2, UUID: "bbbbbbbb-0000-0000-0000-000000000002", GTIDs: topology.GTIDSpan(master, 1, 27)}))
+		require.NoError(t, snapshot.PutTimelines(t.Context(), p.Store, "shop", snapshot.Timelines{{Number: 1,
+			Cuts: []snapshot.Cut{{Epoch: 2, UUID: "bbbbbbbb-0000-0000-0000-000000000002", GTIDs: topology.GTIDSpan(master, 1, 27)}}}}))
 	}
 	choice, err = Choose(t.Context(), s.Repository, Wanted{SnapshotOnly: true})
 	require.NoError(t, err)

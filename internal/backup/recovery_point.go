@@ -1,0 +1,71 @@
+package backup
+
+import (
+	"time"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Shipped is how far the binary log is in a store.
+type Shipped struct {
+	Timeline snapshot.Timeline
+	// Until is the time up to which the store has all of the log since Run began; zero if that is not known.
+	Until time.Time
+	Run   binlog.Run
+}
+
+// Base is the snapshot that a restore from a store would begin with.
+type Base struct {
+	GTIDs topology.GTIDSet
+	Point time.Time
+	// Damage is what a scrub has found wrong with the log after it, or empty.
+	Damage string
+}
+
+// recoveryPoint returns the last moment that a restore from a store reaches, or zero if that is not known. If the restore does not
+// reach the end of the log, gap says why. base is nil for a store without a snapshot of this history.
+func recoveryPoint(base *Base, log Shipped) (at time.Time, gap string) {
+	switch {
+	case base == nil:
+		return time.Time{}, log.Run.Gap
+	case base.Damage != "":
+		return base.Point, base.Damage
+	case base.GTIDs.Contains(log.Run.Needs):
+		return log.Until, ""
+	case log.Run.Gap == "":
+		return base.Point, "the stored binary log begins after the newest snapshot"
+	case log.Run.Until.IsZero():
+		return base.Point, log.Run.Gap
+	}
+	return log.Run.Until, log.Run.Gap
+}
+
+// damagedLog is what a scrub found in a store's binary log, and when.
+type damagedLog struct {
+	at  time.Time
+	why string
+}
+
+// noteLogDamage says that a restore from the newest snapshot in a store would stop in its log. That holds the store's recovery
+// point back, and starts a snapshot.
+func (c *Runner) noteLogDamage(place string, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.logDamage == nil {
+		c.logDamage = map[string]damagedLog{}
+	}
+	c.logDamage[place] = damagedLog{time.Now(), err.Error()}
+}
+
+// baseOf describes a snapshot in a store as the beginning of a restore.
+func (c *Runner) baseOf(place string, m snapshot.Manifest) *Base {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	base := &Base{GTIDs: m.GTIDs, Point: m.Point}
+	if damage := c.logDamage[place]; m.Started.Before(damage.at) {
+		base.Damage = damage.why
+	}
+	return base
+}

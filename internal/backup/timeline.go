@@ -1,0 +1,187 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// placing is what a Runner knows of the timeline that its server is on.
+type placing struct {
+	turn sync.Mutex // one Place at a time
+
+	mu   sync.Mutex
+	last binlog.Placement
+	// shippers are those that follow the server's log on that timeline. While one does, the server's history cannot have changed.
+	shippers map[string]context.CancelCauseFunc
+}
+
+// errNewTimeline ends the shippers of a timeline that is no longer the current one.
+var errNewTimeline = errors.New("a new timeline has begun")
+
+// place returns the timeline that the server is on, and begins a new one if it is on none. Unless again is set, it trusts what
+// a running shipper proves.
+func (c *Runner) place(ctx context.Context, chain binlog.Chain, again bool) (binlog.Placement, error) {
+	if placed, proved := c.proved(ctx, chain); proved && !again {
+		return placed, nil
+	}
+	c.placing.turn.Lock()
+	defer c.placing.turn.Unlock()
+	placed, err := binlog.Place(ctx, c.Repository, c.Log, chain, time.Now())
+	if err != nil {
+		return placed, err
+	}
+	t := placed.Timelines.Current()
+	if placed.Forked {
+		c.Logger.Warn("a new timeline begins", "timeline", t.Number, "parent", t.Parent, "fork", t.Fork.String(), "why", t.Why)
+	}
+	c.placing.mu.Lock()
+	defer c.placing.mu.Unlock()
+	if old := c.placing.last.Timelines; old != nil && old.Current().Number != t.Number {
+		for _, stop := range c.placing.shippers {
+			stop(errNewTimeline)
+		}
+		clear(c.placing.shippers)
+	}
+	c.placing.last = placed
+	return placed, nil
+}
+
+// provingTimeout bounds the look for timelines that another process has begun: a store that hangs must not hold up the others.
+const provingTimeout = 5 * time.Second
+
+// proved returns the last placement with the chain's latest promotions, if it still holds.
+func (c *Runner) proved(ctx context.Context, chain binlog.Chain) (binlog.Placement, bool) {
+	c.placing.mu.Lock()
+	placed, shipping := c.placing.last, len(c.placing.shippers) > 0
+	c.placing.mu.Unlock()
+	if !shipping || chain.Contradicts(placed.Timelines.Current(), placed.Epoch) {
+		return placed, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, provingTimeout)
+	defer cancel()
+	stored, _ := c.Repository.Timelines(ctx)
+	all := placed.Timelines.Merge(stored)
+	return binlog.Placement{Timelines: chain.Noted(all), Epoch: max(placed.Epoch, chain.Epoch)},
+		all.Current().Number == placed.Timelines.Current().Number
+}
+
+// timelines returns what every store should know of timelines and promotions.
+func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Timelines, error) {
+	stored, err := c.Repository.Timelines(ctx)
+	if err != nil || len(chain.Noted(stored).Current().Cuts) == len(stored.Current().Cuts) {
+		return stored, err
+	}
+	// A promotion must not be written into the timeline of another chain.
+	if placed, err := c.place(ctx, chain, false); len(placed.Timelines) > 0 || err == nil {
+		return placed.Timelines, nil
+	}
+	return stored, nil
+}
+
+// enter writes the timelines to a store, before anything that belongs to them, and returns the server's lineage.
+func (c *Runner) enter(ctx context.Context, p snapshot.NamedStore, placed binlog.Placement) (snapshot.Lineage, error) {
+	if err := snapshot.PutTimelines(ctx, p.Store, c.Repository.Product, placed.Timelines); err != nil {
+		return nil, err
+	}
+	return placed.Timelines.Lineage(0)
+}
+
+// diverged returns what a point holds and its chain has lost. The leader knows which GTIDs were filled with empty transactions;
+// while it does not answer, the good snapshots of this epoch vouch for what they hold.
+func diverged(t snapshot.Timeline, epoch uint64, point snapshot.About, empty topology.GTIDSet, before []snapshot.Manifest) topology.GTIDSet {
+	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: epoch, At: point.At, UUID: point.UUID}, point.GTIDs).Minus(empty)
+	for _, m := range before {
+		if m.Timeline == t.Number && m.Epoch == epoch && m.Diverged.Empty() {
+			lost = lost.Minus(m.GTIDs)
+		}
+	}
+	return lost
+}
+
+// Ship implements Operations.
+func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Chain, tell func(Shipped)) error {
+	for again := false; ; {
+		err := c.shipTimeline(ctx, c.Repository.Place(store), chain, again, tell)
+		if forked := errors.Is(err, binlog.ErrForked); forked && !again || errors.Is(err, errNewTimeline) {
+			again = forked
+			continue
+		}
+		return err
+	}
+}
+
+func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain func() binlog.Chain, again bool, tell func(Shipped)) error {
+	start, err := c.firstSnapshot(ctx, p)
+	if err != nil {
+		return err
+	}
+	placed, err := c.place(ctx, chain(), again)
+	if err != nil {
+		return err
+	}
+	line, err := c.enter(ctx, p, placed)
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	defer c.noteShipper(p.Name, line.Last(), nil)
+	r := binlog.ShipRequest{Log: c.Log, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product, Lineage: line,
+		Epoch: func() uint64 { return max(placed.Epoch, chain().Epoch) }, Every: c.ShipEvery, Bytes: c.ShipBytes,
+		Report: func(s binlog.Shipped) {
+			if !c.noteShipper(p.Name, line.Last(), stop) {
+				stop(errNewTimeline)
+				return
+			}
+			tell(Shipped{Timeline: line.Last(), Until: s.Until, Run: s.Run})
+		}}
+	for _, m := range start {
+		if m.Diverged.Empty() && line.Holds(m) {
+			r.Starts = append(r.Starts, m.GTIDs)
+		}
+	}
+	err = binlog.Ship(ctx, r)
+	if errors.Is(context.Cause(ctx), errNewTimeline) {
+		return errNewTimeline
+	}
+	return err
+}
+
+// noteShipper notes that a store's shipper runs, or with nil that it has ended. It reports whether its timeline is the current one.
+func (c *Runner) noteShipper(store string, t snapshot.Timeline, stop context.CancelCauseFunc) bool {
+	c.placing.mu.Lock()
+	defer c.placing.mu.Unlock()
+	delete(c.placing.shippers, store)
+	current := c.placing.last.Timelines.Current().Number == t.Number
+	if stop != nil && current {
+		if c.placing.shippers == nil {
+			c.placing.shippers = map[string]context.CancelCauseFunc{}
+		}
+		c.placing.shippers[store] = stop
+	}
+	return current
+}
+
+// firstSnapshot lists the snapshots of a store. One that has neither any nor a binary log is
+// waited for: the log must begin where the first snapshot ends, and that may be on its way.
+func (c *Runner) firstSnapshot(ctx context.Context, p snapshot.NamedStore) ([]snapshot.Manifest, error) {
+	for {
+		manifests, errs := c.Repository.ListIn(ctx, p)
+		if len(manifests) > 0 {
+			return manifests, nil
+		}
+		if segments, err := binlog.Segments(ctx, p.Store, c.Repository.Product); err != nil || len(segments) > 0 || len(errs) > 0 {
+			return nil, err
+		}
+		if !retry.Sleep(ctx, beat) {
+			return nil, context.Cause(ctx)
+		}
+	}
+}

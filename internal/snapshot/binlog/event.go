@@ -1,0 +1,89 @@
+package binlog
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Event is one event of a binary log.
+type Event struct {
+	// Raw is the event without a checksum, good during the call only.
+	Raw []byte
+	// Format says that it tells how to read what follows, and belongs to no transaction.
+	Format bool
+	// Begins says that it is the first of a transaction, GTID which, and Committed when that
+	// was committed first, by the clock of the server that did.
+	Begins    bool
+	GTID      topology.GTIDSet
+	Committed time.Time
+	// Ends says that it is the last of its transaction.
+	Ends bool
+}
+
+// Each gives the events of a segment to yield: the format description, then those of transactions.
+func (s Segment) Each(yield func(Event) error) error {
+	first := true
+	return snapshot.EachRow(s.Events, func(stored []byte) error {
+		if first {
+			first = false
+			return yield(Event{Raw: stored, Format: true})
+		}
+		e, err := openEvent(stored)
+		if err != nil {
+			return err
+		}
+		return yield(e)
+	})
+}
+
+// An event is stored with a byte before it that says whether a transaction begins
+// or ends with it, for this package does not know what is in events; with the first of a
+// transaction go its GTID and time of commit.
+const (
+	eventBegins = 1
+	eventEnds   = 2
+)
+
+func closeEvent(dst []byte, e Event) []byte {
+	flags := byte(0)
+	if e.Begins {
+		flags |= eventBegins
+	}
+	if e.Ends {
+		flags |= eventEnds
+	}
+	dst = append(dst, flags)
+	if e.Begins {
+		dst = snapshot.AppendRow(dst, []byte(e.GTID.String()))
+		dst = binary.AppendVarint(dst, e.Committed.UnixMicro())
+	}
+	return append(dst, e.Raw...)
+}
+
+func openEvent(stored []byte) (e Event, err error) {
+	if len(stored) == 0 {
+		return e, snapshot.ErrDamaged
+	}
+	e.Begins, e.Ends = stored[0]&eventBegins != 0, stored[0]&eventEnds != 0
+	e.Raw = stored[1:]
+	if !e.Begins {
+		return e, nil
+	}
+	size, used := binary.Uvarint(e.Raw)
+	if used <= 0 || size > uint64(len(e.Raw)-used) {
+		return e, snapshot.ErrDamaged
+	}
+	if e.GTID, err = topology.ParseGTIDSet(string(e.Raw[used : used+int(size)])); err != nil {
+		return e, err
+	}
+	e.Raw = e.Raw[used+int(size):]
+	micros, used := binary.Varint(e.Raw)
+	if used <= 0 {
+		return e, snapshot.ErrDamaged
+	}
+	e.Committed, e.Raw = time.UnixMicro(micros).UTC(), e.Raw[used:]
+	return e, nil
+}

@@ -1,0 +1,97 @@
+package binlog
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Chain is what the watchers say of the server's chain.
+type Chain struct {
+	// Watched says that there are watchers. Epoch is 0 until one has answered.
+	Watched bool
+	Epoch   uint64
+	Cuts    []snapshot.Cut
+	// Wait says why the server's data may not be the chain's now.
+	Wait string
+}
+
+// head is what the stores hold of one timeline.
+type head struct {
+	snapshot.Timeline
+	gtids topology.GTIDSet
+	// epoch is the highest that occurs in it, and servers are the UUIDs of those that it was last taken from.
+	epoch   uint64
+	servers []string
+	tip     Tip
+}
+
+// Contradicts reports whether the watchers are others than those under which a timeline reached an epoch.
+func (c Chain) Contradicts(t snapshot.Timeline, epoch uint64) bool {
+	return c.Epoch != 0 && c.Epoch < epoch || slices.ContainsFunc(c.Cuts, func(ours snapshot.Cut) bool {
+		return slices.ContainsFunc(t.Cuts, func(stored snapshot.Cut) bool { return stored.Epoch == ours.Epoch && !stored.At.Equal(ours.At) })
+	})
+}
+
+// cutsOf returns the promotions that happened within a timeline.
+func (c Chain) cutsOf(t snapshot.Timeline) []snapshot.Cut {
+	return slices.DeleteFunc(slices.Clone(c.Cuts), func(cut snapshot.Cut) bool {
+		return cut.Epoch <= t.Epoch || t.Epoch == 0 && cut.At.Before(t.Began)
+	})
+}
+
+// ErrUndecided says that a server lacks a part of the backups, and it is too early to tell whether it is on another timeline.
+var ErrUndecided = errors.New("the server lacks transactions that are in the backups")
+
+// whyFork says why the server's history is not that of the timeline, or "" if it is. reused says that the server has another
+// transaction under the GTID of the tip.
+func whyFork(h head, server State, chain Chain, reused bool) (string, error) {
+	lost := h.gtids.Minus(server.Executed)
+	promoted := slices.ContainsFunc(slices.Concat(h.Cuts, chain.Cuts), func(c snapshot.Cut) bool { return c.UUID == server.Master })
+	var why string
+	switch {
+	case !lost.Empty():
+		why = fmt.Sprintf("the server does not have %s", lost)
+	case reused:
+		why = fmt.Sprintf("the server has another transaction as %s", h.tip.GTID)
+	case chain.Contradicts(h.Timeline, h.epoch):
+		return "the watchers are new", nil
+	case len(h.servers) > 0 && !slices.Contains(h.servers, server.UUID) && server.Master != "" && !promoted &&
+		!h.gtids.Empty() && h.gtids.OfServer(server.Master).Empty() && chain.Wait == "":
+		return fmt.Sprintf("%s is the master without a promotion, as after a restore", server.Master), nil
+	default:
+		return "", nil
+	}
+	undecided := func(reason string) (string, error) { return "", fmt.Errorf("%w (%s): %s", ErrUndecided, why, reason) }
+	switch replica := server.Master != server.UUID; {
+	case server.Executed.Empty():
+		return undecided("it is empty. Restore it, or use another store")
+	case chain.Wait != "":
+		return undecided(chain.Wait)
+	case chain.Epoch != 0 && !replica:
+		return undecided("it does not replicate")
+	case replica && h.gtids.Contains(server.Executed) && server.Fresh.IsZero() && !reused:
+		return undecided("it has not caught up with its source")
+	case chain.Watched && chain.Epoch == 0 && h.gtids.Common(server.Executed).Empty():
+		return undecided("it has none of them, and no watcher confirms that it belongs to the product")
+	}
+	return why, nil
+}
+
+// forkOf returns the timeline that shares the most with the server, and what they share. Number 0 means that none shares anything.
+func forkOf(heads []head, server State, reused bool) (parent uint64, fork topology.GTIDSet) {
+	for i, h := range heads {
+		shared := h.gtids.Common(server.Executed)
+		if reused || !h.gtids.Minus(shared).OfServer(server.Master).Empty() {
+			// The master gives out GTIDs for the second time, so only what precedes the server's log is known to be the same.
+			shared = shared.Minus(shared.OfServer(server.Master).Minus(server.Purged))
+		}
+		if shared.Count() > fork.Count() || i == len(heads)-1 && !shared.Empty() && shared.Equal(fork) && shared.Equal(h.gtids) {
+			parent, fork = h.Number, shared
+		}
+	}
+	return parent, fork
+}

@@ -1,0 +1,33 @@
+package binlog
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Log is a server's binary log as it is.
+type Log interface {
+	// State says what the server has. The log holds what is executed and not purged.
+	State(ctx context.Context) (State, error)
+	// Follow gives the events of all transactions but those in without to yield, in the
+	// order of the log, and goes on with what is written later. Each time there is no
+	// more for the moment it calls idle. It ends with the first error of either, or of
+	// its own: ErrPurged when the log lacks what was asked for.
+	Follow(ctx context.Context, without topology.GTIDSet, yield func(Event) error, idle func() error) error
+}
+
+// ErrPurged says that a server no longer has a part of its binary log.
+var ErrPurged = errors.New("the server no longer has that part of its binary log")
+
+// State is what a server holds.
+type State struct {
+	// Master is the UUID of its source, or its own if it has none. It is empty while a replica has not reached its source.
+	UUID, Master     string
+	Executed, Purged topology.GTIDSet
+	// Fresh says that Executed has everything that the server's source had at that time; zero when that is not known. A
+	// server that takes writes itself is always up to date.
+	Fresh time.Time
+}

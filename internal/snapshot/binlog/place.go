@@ -1,0 +1,137 @@
+package binlog
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// Placement says where the backups of a server belong.
+type Placement struct {
+	// Timelines are all that the stores should have. The server is on the current one.
+	Timelines snapshot.Timelines
+	// Epoch is the highest that is known of that timeline.
+	Epoch uint64
+	// Forked says that the timeline has just begun.
+	Forked bool
+}
+
+// Place holds a server against the current timeline, and begins a new one if its history is another. It writes that, and the
+// chain's promotions, to the stores that answer. The promotions are written even if the server cannot be placed.
+func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, now time.Time) (Placement, error) {
+	timelines, err := r.Timelines(ctx)
+	if err != nil {
+		return Placement{}, err
+	}
+	shelves, _, err := openShelves(ctx, r, timelines)
+	if err != nil {
+		return Placement{}, err
+	}
+	manifests, _ := r.List(ctx) // what cannot be read is not built on
+	heads := make([]head, len(timelines))
+	for i, t := range timelines {
+		if heads[i], err = headOf(ctx, t, shelves, manifests); err != nil {
+			return Placement{}, err
+		}
+	}
+	current := heads[len(heads)-1]
+	p := Placement{Timelines: slices.Clone(timelines), Epoch: max(current.epoch, chain.Epoch, 1)}
+	// The server is asked after the stores, so it has all that a running shipper has stored.
+	server, reused, err := examine(ctx, log, current.tip)
+	why := ""
+	if err == nil {
+		why, err = whyFork(current, server, chain, reused)
+	}
+	if !chain.Contradicts(current.Timeline, current.epoch) && (why == "" || slices.Contains(current.servers, server.UUID)) {
+		p.Timelines = chain.Noted(p.Timelines)
+	}
+	if why != "" {
+		t := snapshot.Timeline{Number: nextNumber(r, timelines, shelves), Why: why, Epoch: chain.Epoch, UUID: server.UUID,
+			Began: later(now, current.Began.Add(time.Millisecond)).UTC()}
+		t.Parent, t.Fork = forkOf(heads, server, reused)
+		p = Placement{Timelines: append(p.Timelines, t), Epoch: max(chain.Epoch, 1), Forked: true}
+	}
+	var failures []error
+	for _, s := range shelves {
+		if err := snapshot.PutTimelines(ctx, s.Store, r.Product, p.Timelines); err != nil {
+			failures = append(failures, inStore(s.Name, err))
+		}
+	}
+	if len(failures) == len(shelves) {
+		return Placement{}, errors.Join(failures...)
+	}
+	return p, err
+}
+
+// Noted returns the timelines with the chain's promotions in the current one.
+func (c Chain) Noted(ts snapshot.Timelines) snapshot.Timelines {
+	current := ts.Current()
+	current.Cuts = c.cutsOf(current)
+	return ts.Merge(snapshot.Timelines{current})
+}
+
+func headOf(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifests []snapshot.StoredSnapshot) (head, error) {
+	h := head{Timeline: t, gtids: t.Fork, epoch: t.Epoch, servers: []string{t.UUID}}
+	for _, c := range t.Cuts {
+		h.epoch = max(h.epoch, c.Epoch)
+	}
+	for _, m := range slices.Backward(manifests) {
+		if m.Timeline == t.Number && m.Diverged.Empty() {
+			h.gtids, h.epoch, h.servers = h.gtids.Union(m.GTIDs), max(h.epoch, m.Epoch), append(h.servers, m.UUID)
+			break
+		}
+	}
+	for _, s := range shelves {
+		ids := s.of(t.Number)
+		last, found, err := s.headerUpTo(ctx, ids)
+		if err != nil {
+			return h, inStore(s.Name, err)
+		}
+		if len(ids) > 0 {
+			h.epoch = max(h.epoch, ids[len(ids)-1].Epoch)
+		}
+		if !found {
+			h.gtids = h.gtids.Union(s.notes[t.Number].GTIDs)
+		}
+		if h.gtids, h.servers = h.gtids.Union(last.whole()), append(h.servers, last.UUID); last.Tip.Committed.After(h.tip.Committed) {
+			h.tip = last.Tip
+		}
+	}
+	h.servers = slices.DeleteFunc(h.servers, func(uuid string) bool { return uuid == "" })
+	return h, nil
+}
+
+// examine reads the server's state, and whether its master has given the tip's GTID to another transaction.
+func examine(ctx context.Context, log Log, tip Tip) (server State, reused bool, err error) {
+	server, err = log.State(ctx)
+	if err != nil || tip.GTID.OfServer(server.Master).Empty() || !server.Executed.Minus(server.Purged).Contains(tip.GTID) {
+		return server, false, err
+	}
+	err = log.Follow(ctx, server.Executed.Minus(tip.GTID), func(e Event) error {
+		if !e.Begins {
+			return nil
+		}
+		reused = e.GTID.Equal(tip.GTID) && e.Committed.UnixMicro() != tip.Committed.UnixMicro()
+		return errStop
+	}, func() error { return nil })
+	if errors.Is(err, errStop) || errors.Is(err, ErrPurged) {
+		err = nil
+	}
+	return server, reused, err
+}
+
+// nextNumber returns a number that no timeline has. While a store does not answer, it may hold a number that the others do not
+// know. So each store then gives out only numbers of its own.
+func nextNumber(r *snapshot.Repository, timelines snapshot.Timelines, answering []*shelf) (number uint64) {
+	for _, t := range timelines {
+		number = max(number, t.Number+1)
+	}
+	own := slices.IndexFunc(r.Places, func(p snapshot.NamedStore) bool { return p.Name == answering[0].Name })
+	for len(answering) < len(r.Places) && number%uint64(len(r.Places)) != uint64(own) {
+		number++
+	}
+	return number
+}

@@ -1,0 +1,174 @@
+package binlog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"sort"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// shelf is the binary log in one store, as it was listed.
+type shelf struct {
+	snapshot.NamedStore
+	codec   *snapshot.Codec
+	product string
+
+	ids         []SegmentID
+	written     map[uint64]time.Time // see listSegments
+	notes       map[uint64]caughtUp  // by timeline
+	retractions []retraction
+}
+
+// openShelf lists a store, and reads the notes of these timelines. The notes come first, so none is ahead of the listing.
+func openShelf(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, timelines []snapshot.Timeline) (s *shelf, err error) {
+	s = &shelf{NamedStore: p, codec: r.Codec, product: r.Product, notes: map[uint64]caughtUp{}}
+	for _, t := range timelines {
+		if s.notes[t.Number], err = caughtUpOf(ctx, p.Store, r.Product, t.Number); err != nil {
+			return nil, err
+		}
+	}
+	if s.retractions, err = retractions(ctx, p.Store, r.Product); err != nil {
+		return nil, err
+	}
+	s.ids, s.written, err = listSegments(ctx, p.Store, r.Product)
+	return s, err
+}
+
+// openShelves opens those of all stores that answer, in their order. It fails if none does.
+func openShelves(ctx context.Context, r *snapshot.Repository, timelines []snapshot.Timeline) (all []*shelf, skipped []error, err error) {
+	all, skipped = make([]*shelf, len(r.Places)), make([]error, len(r.Places))
+	var opening sync.WaitGroup
+	for i, p := range r.Places {
+		opening.Go(func() {
+			if s, err := openShelf(ctx, r, p, timelines); err != nil {
+				skipped[i] = inStore(p.Name, err)
+			} else {
+				all[i] = s
+			}
+		})
+	}
+	opening.Wait()
+	skipped = slices.DeleteFunc(skipped, func(err error) bool { return err == nil })
+	if all = slices.DeleteFunc(all, func(s *shelf) bool { return s == nil }); len(all) == 0 {
+		return nil, nil, errors.Join(skipped...)
+	}
+	return all, skipped, nil
+}
+
+func inStore(name string, err error) error { return fmt.Errorf("store %s: %w", name, err) }
+
+// of returns the segments of one timeline.
+func (s *shelf) of(timeline uint64) []SegmentID {
+	from := sort.Search(len(s.ids), func(i int) bool { return s.ids[i].Timeline >= timeline })
+	to := sort.Search(len(s.ids), func(i int) bool { return s.ids[i].Timeline > timeline })
+	return s.ids[from:to]
+}
+
+func (s *shelf) header(ctx context.Context, id SegmentID) (Segment, error) {
+	return GetHeader(ctx, s.Store, s.codec, s.product, id)
+}
+
+// headersTried is how many neighbours of an unreadable segment are tried in its place.
+const headersTried = 8
+
+// headerUpTo returns the header of the last segment of ids that can be read; false if none near the end can.
+func (s *shelf) headerUpTo(ctx context.Context, ids []SegmentID) (Segment, bool, error) {
+	for _, id := range slices.Backward(ids[max(0, len(ids)-headersTried):]) {
+		if header, err := s.header(ctx, id); !unreadable(err) {
+			return header, err == nil, err
+		}
+	}
+	return Segment{}, false, nil
+}
+
+// first returns the place in ids where reading has to begin: at the last segment that is not tooLate, or where its first
+// transaction began. An unreadable segment does not stop the search, for it may not be needed.
+func (s *shelf) first(ctx context.Context, ids []SegmentID, tooLate func(Segment) bool) (int, error) {
+	var failure error
+	after := sort.Search(len(ids), func(i int) bool {
+		if failure != nil {
+			return true
+		}
+		for _, id := range ids[i:min(len(ids), i+headersTried)] { // the next readable one is later still
+			if header, err := s.header(ctx, id); !unreadable(err) {
+				failure = err
+				return err != nil || tooLate(header)
+			}
+		}
+		return i+headersTried >= len(ids)
+	})
+	for first := after - 1; first > 0 && failure == nil; first-- {
+		header, err := s.header(ctx, ids[first])
+		switch {
+		case unreadable(err): // the next segment tells whether it is needed
+			return min(first+1, after-1), nil
+		case err == nil && (!header.Continues || first < after-1 && !header.GTIDs.Empty()):
+			return first, nil
+		}
+		failure = err
+	}
+	return 0, failure
+}
+
+// lost returns the transactions of a set, seen in a segment, that are no part of the timeline.
+func (s *shelf) lost(t snapshot.Timeline, in Segment, at time.Time, set topology.GTIDSet) topology.GTIDSet {
+	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: in.Epoch, At: at, UUID: in.UUID}, set)
+	for _, r := range s.retractions {
+		if t.Number == snapshot.FirstTimeline && in.Seq < r.Before {
+			lost = lost.Union(set.Common(r.GTIDs))
+		}
+	}
+	return lost
+}
+
+// readAhead is how many segments are read at once. Each may take 16 MiB.
+const readAhead = 4
+
+// segmentAt is a segment and its store.
+type segmentAt struct {
+	shelf *shelf
+	id    SegmentID
+}
+
+func (s *shelf) at(ids []SegmentID) []segmentAt {
+	places := make([]segmentAt, len(ids))
+	for i, id := range ids {
+		places[i] = segmentAt{s, id}
+	}
+	return places
+}
+
+// read yields the segments in order, and has the next few on their way.
+func read(ctx context.Context, places []segmentAt) iter.Seq2[Segment, error] {
+	type result struct {
+		segment Segment
+		err     error
+	}
+	return func(yield func(Segment, error) bool) {
+		var reading sync.WaitGroup
+		defer reading.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		var coming []chan result
+		for next := 0; next < len(places) || len(coming) > 0; coming = coming[1:] {
+			for ; next < len(places) && len(coming) < readAhead; next++ {
+				p, done := places[next], make(chan result, 1)
+				coming = append(coming, done)
+				reading.Go(func() {
+					segment, err := GetSegment(ctx, p.shelf.Store, p.shelf.codec, p.shelf.product, p.id)
+					done <- result{segment, err}
+				})
+			}
+			if r := <-coming[0]; !yield(r.segment, r.err) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,255 @@
+package snapshot
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// FirstTimeline is the number of the timeline that a store begins with. It has no record, and objects that name no timeline
+// belong to it.
+const FirstTimeline = 1
+
+// Timeline is one history of a product. Every snapshot and every segment of the binary log belongs to exactly one.
+type Timeline struct {
+	Number uint64 `json:"number"`
+	// Parent is the timeline that it branched off, or 0. Fork is what it shares with the parent.
+	Parent uint64           `json:"parent,omitempty"`
+	Fork   topology.GTIDSet `json:"fork,omitzero"`
+	// Began is when the dump service noticed the fork, and Why is what it saw.
+	Began time.Time `json:"began,omitzero"`
+	Why   string    `json:"why,omitempty"`
+	// Epoch is the chain's at that time, or 0 if no watcher answered. UUID is that of the server that was backed up.
+	Epoch uint64 `json:"epoch,omitempty"`
+	UUID  string `json:"uuid,omitempty"`
+	// Cuts are the promotions within it, by epoch. Each is an object of its own.
+	Cuts []Cut `json:"-"`
+}
+
+// Timelines are those of a product in the order of their beginning. There is at least one.
+type Timelines []Timeline
+
+// Current returns the timeline that began last.
+func (ts Timelines) Current() Timeline { return ts[len(ts)-1] }
+
+// Get returns a timeline by its number.
+func (ts Timelines) Get(number uint64) (Timeline, bool) {
+	if at := ts.index(number); at >= 0 {
+		return ts[at], true
+	}
+	return Timeline{}, false
+}
+
+func (ts Timelines) index(number uint64) int {
+	return slices.IndexFunc(ts, func(t Timeline) bool { return t.Number == max(number, FirstTimeline) })
+}
+
+// ErrNoTimeline says that the stores know no timeline of that number.
+var ErrNoTimeline = errors.New("no such timeline")
+
+// Lineage returns a timeline with its ancestors. Number 0 means the current one.
+func (ts Timelines) Lineage(number uint64) (Lineage, error) {
+	var line Lineage
+	for next := cmp.Or(number, ts.Current().Number); next != 0; {
+		at := ts.index(next)
+		if at < 0 {
+			return nil, fmt.Errorf("%w: %d", ErrNoTimeline, next)
+		}
+		line, next, ts = slices.Insert(line, 0, ts[at]), ts[at].Parent, ts[:at] // a parent began earlier
+	}
+	return line, nil
+}
+
+// Merge returns the timelines and cuts of either.
+func (ts Timelines) Merge(others Timelines) Timelines {
+	all := slices.Clone(ts)
+	for _, t := range others {
+		if at := all.index(t.Number); at >= 0 {
+			all[at].Cuts = MergeCuts(all[at].Cuts, t.Cuts)
+		} else {
+			all = append(all, t)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Timeline) int { return a.Began.Compare(b.Began) })
+	return all
+}
+
+// Lineage is a timeline after its ancestors, the oldest first: all that a restore on it may use.
+type Lineage []Timeline
+
+// Last returns the timeline that the lineage leads to.
+func (l Lineage) Last() Timeline { return l[len(l)-1] }
+
+// Inherited returns those transactions of a set, which belongs to l[at], that every later timeline has kept.
+func (l Lineage) Inherited(at int, set topology.GTIDSet) topology.GTIDSet {
+	for _, child := range l[at+1:] {
+		set = set.Common(child.Fork)
+	}
+	return set
+}
+
+// Holds reports whether a snapshot is a moment of this history: it is on the timeline, or on an ancestor before the fork.
+func (l Lineage) Holds(m Manifest) bool {
+	at := Timelines(l).index(m.Timeline)
+	return at >= 0 && l.Inherited(at, m.GTIDs).Equal(m.GTIDs)
+}
+
+// TimelinePart is the part of a key that names a timeline. The first has none.
+func TimelinePart(number uint64) string {
+	if number <= FirstTimeline {
+		return ""
+	}
+	return fmt.Sprintf("t%06d-", number)
+}
+
+// CutTimelinePart splits a name that may begin with a TimelinePart.
+func CutTimelinePart(name string) (number uint64, rest string) {
+	if _, err := fmt.Sscanf(name, "t%d-", &number); err == nil && number > FirstTimeline {
+		if rest, ok := strings.CutPrefix(name, TimelinePart(number)); ok {
+			return number, rest
+		}
+	}
+	return FirstTimeline, name
+}
+
+// TimelineKey is the key of a timeline's record. It lies among the cuts, where releases without timelines stop at it
+// instead of mixing two histories.
+func TimelineKey(product string, number uint64) string {
+	return cutPrefix(product) + TimelinePart(number) + "timeline.json"
+}
+
+// PutTimelines writes the records and cuts that the store lacks.
+func PutTimelines(ctx context.Context, store object.Store, product string, ts Timelines) error {
+	entries, err := store.List(ctx, cutPrefix(product))
+	if err != nil {
+		return err
+	}
+	for _, t := range ts {
+		if t.Number > FirstTimeline {
+			if err := putRecord(ctx, store, entries, TimelineKey(product, t.Number), t); err != nil {
+				return err
+			}
+		}
+		for _, c := range t.Cuts {
+			if err := putRecord(ctx, store, entries, cutKey(product, t.Number, c.Epoch), c); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func putRecord[T Timeline | Cut](ctx context.Context, store object.Store, there []object.Entry, key string, record T) error {
+	if slices.ContainsFunc(there, func(e object.Entry) bool { return e.Key == key }) {
+		return nil
+	}
+	body, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	if _, err = store.Put(ctx, key, body, object.IfAbsent); errors.Is(err, object.ErrConflict) {
+		return nil // an answer was lost
+	}
+	return err
+}
+
+// readTimelines reads the objects of a listing of cutPrefix.
+func readTimelines(ctx context.Context, store object.Store, product string, entries []object.Entry) (Timelines, error) {
+	ts, cuts := Timelines{{Number: FirstTimeline}}, map[uint64][]Cut{}
+	for _, e := range entries {
+		stored, err := store.Get(ctx, e.Key)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", e.Key, err)
+		}
+		number, _ := CutTimelinePart(strings.TrimPrefix(e.Key, cutPrefix(product)))
+		var t Timeline
+		var c Cut
+		switch {
+		case e.Key == TimelineKey(product, number) && json.Unmarshal(stored.Body, &t) == nil && t.Number == number && !t.Began.IsZero():
+			ts = ts.Merge(Timelines{t})
+		case json.Unmarshal(stored.Body, &c) == nil && e.Key == cutKey(product, number, c.Epoch):
+			cuts[number] = append(cuts[number], c)
+		default:
+			return nil, fmt.Errorf("%s: %w", e.Key, ErrDamaged)
+		}
+	}
+	for i, t := range ts {
+		ts[i].Cuts = cuts[t.Number]
+	}
+	return ts, nil
+}
+
+// TimelinesIn returns the timelines in one store. They are read again only when there are more: they never change.
+func (d *Repository) TimelinesIn(ctx context.Context, p NamedStore) (Timelines, error) {
+	entries, err := p.Store.List(ctx, cutPrefix(d.Product))
+	if err != nil {
+		return nil, err
+	}
+	d.mu.Lock()
+	old, known := d.timelines[p.Name]
+	d.mu.Unlock()
+	if known && old.objects == len(entries) {
+		return old.all, nil
+	}
+	all, err := readTimelines(ctx, p.Store, d.Product, entries)
+	if err != nil {
+		return nil, err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.timelines == nil {
+		d.timelines = map[string]readTimelinesOf{}
+	}
+	d.timelines[p.Name] = readTimelinesOf{all, len(entries)}
+	return all, nil
+}
+
+// readTimelinesOf is what was read from so many objects of a store.
+type readTimelinesOf struct {
+	all     Timelines
+	objects int
+}
+
+// Timelines returns those of all stores that can be read. It fails if none can.
+func (d *Repository) Timelines(ctx context.Context) (Timelines, error) {
+	var all Timelines
+	var errs []error
+	for _, p := range d.Places {
+		ts, err := d.TimelinesIn(ctx, p)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("store %s: %w", p.Name, err))
+		}
+		all = all.Merge(ts)
+	}
+	if len(all) == 0 {
+		return nil, errors.Join(errs...)
+	}
+	return all, nil
+}
+
+// Lineage returns a timeline with its ancestors, as Timelines.Lineage does.
+func (d *Repository) Lineage(ctx context.Context, number uint64) (Lineage, error) {
+	timelines, err := d.Timelines(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return timelines.Lineage(number)
+}
+
+// NewestName returns the name of the newest snapshot in any store, whether it can be read or not; "" if there is none.
+func (d *Repository) NewestName(ctx context.Context) (newest string) {
+	for _, p := range d.Places {
+		if ids, _, _ := listIDs(ctx, p.Store, d.Product); len(ids) > 0 {
+			newest = max(newest, ids[len(ids)-1])
+		}
+	}
+	return newest
+}
