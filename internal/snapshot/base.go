@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// changesMemory bounds what is remembered of the log, bytes: a good part of what the
-// whole service may take.
-const changesMemory = 64 << 20
+// changesMemory bounds what is remembered of the log, bytes. To settle it takes as much again.
+const changesMemory = 32 << 20
 
 // base is an earlier snapshot on which one is built.
 type base struct {
@@ -20,7 +19,8 @@ type base struct {
 	plain    []byte // of the schema
 	catalog  Catalog
 	tables   map[TableID]*Parent
-	choices  []Choice // by table, of the new snapshot
+	choices  []Choice  // by table, of the new snapshot
+	latest   time.Time // see Changed.Latest
 }
 
 // FullDue says whether everything has to be read again, and why: the newest snapshot cannot be used as a base, or the
@@ -38,9 +38,9 @@ func FullDue(newest *Manifest, every time.Duration, now time.Time) (due bool, wh
 	return false, ""
 }
 
-// findBase loads the earlier snapshot, and chooses for each table how it is taken.
+// findBase loads the earlier snapshot.
 // Without one why says so, as a sentence; an error is about the store or the server.
-func findBase(ctx context.Context, r TakeRequest, about About, schema Schema) (b *base, why string, err error) {
+func findBase(ctx context.Context, r TakeRequest, about About) (b *base, why string, err error) {
 	switch {
 	case r.Parent == nil || r.Changes == nil:
 		return nil, "", nil
@@ -48,6 +48,8 @@ func findBase(ctx context.Context, r TakeRequest, about About, schema Schema) (b
 		return nil, "the snapshot before is of another server", nil
 	case !r.Parent.Diverged.Empty():
 		return nil, "the snapshot before has diverged", nil
+	case !about.GTIDs.Contains(r.Parent.GTIDs):
+		return nil, fmt.Sprintf("the server lacks transactions that the snapshot before has: %s", r.Parent.GTIDs.Minus(about.GTIDs)), nil
 	}
 	b = &base{manifest: *r.Parent, tables: map[TableID]*Parent{}}
 	if b.plain, err = Read(ctx, r.Store, r.Codec, r.Parent.Schema); err != nil {
@@ -72,64 +74,73 @@ func findBase(ctx context.Context, r TakeRequest, about About, schema Schema) (b
 			p.Data = d
 		}
 	}
-	return b, "", b.choose(ctx, r, about, schema)
+	return b, "", nil
 }
 
-func (b *base) choose(ctx context.Context, r TakeRequest, about About, schema Schema) error {
-	changed, err := r.Changes.Since(ctx, b.manifest.GTIDs, about.GTIDs, schema, changesMemory)
+// choose reads the log, and chooses for each table how it is taken. Deltas are stored on the way.
+func (b *base) choose(ctx context.Context, r TakeRequest, packer *Packer, about About, schema Schema) error {
+	tables := make(map[TableID]*Table, len(schema.Tables))
+	for i, t := range schema.Tables {
+		tables[t.ID()] = &schema.Tables[i]
+	}
+	settle := func(id TableID, change *TableChanges) (Choice, error) {
+		choice, err := Choose(*tables[id], b.tables[id], change)
+		if err != nil {
+			return Choice{}, fmt.Errorf("table %s: %w", id, err)
+		}
+		if !choice.Expected {
+			return choice, nil
+		}
+		if r.Full { // it needs only the sums
+			choice.Way = ByWhole
+		}
+		err = b.tables[id].advance(ctx, packer, choice)
+		return b.tables[id].settled, err
+	}
+	changed, err := r.Changes.Since(ctx, b.manifest.GTIDs, about.GTIDs, schema, Memory{Limit: changesMemory,
+		Settle: func(id TableID, change *TableChanges) error {
+			choice, err := settle(id, change)
+			if !choice.Expected {
+				change.ReadWhole(choice.Why)
+			}
+			return err
+		}})
 	if err != nil {
 		return fmt.Errorf("what changed since %s: %w", b.manifest.ID, err)
 	}
-	b.choices = make([]Choice, len(schema.Tables))
+	b.choices, b.latest = make([]Choice, len(schema.Tables)), changed.Latest
 	for i, t := range schema.Tables {
 		change := changed.Tables[t.ID()]
 		if changed.Whole != "" {
 			change = &TableChanges{Whole: changed.Whole}
 		}
-		if b.choices[i], err = Choose(t, b.tables[t.ID()], change); err != nil {
-			return fmt.Errorf("what changed in %s since %s: %w", t.ID(), b.manifest.ID, err)
+		if b.choices[i], err = settle(t.ID(), change); err != nil {
+			return fmt.Errorf("what changed since %s: %w", b.manifest.ID, err)
 		}
+		delete(changed.Tables, t.ID())
+	}
+	if err := packer.Flush(ctx); err != nil {
+		return fmt.Errorf("store changed rows: %w", err)
 	}
 	return nil
 }
 
-// plans are how the tables are read; deltas are stored on the way.
-func (b *base) plans(ctx context.Context, packer *Packer, schema Schema) ([]tablePlan, error) {
+// plans are how the tables are read.
+func (b *base) plans(schema Schema) []tablePlan {
 	plans := make([]tablePlan, len(schema.Tables))
 	for i, t := range schema.Tables {
 		choice, parent := &b.choices[i], b.tables[t.ID()]
 		plan := &plans[i]
 		plan.Way, plan.Why = string(choice.Way), choice.Why
 		switch choice.Way {
-		case ByWhole:
-			continue
 		case BySame, ByDelta:
-			plan.Pieces = []piece{{Keep: parent.Data.Chunks}}
-			plan.Deltas = parent.Data.Deltas
-			plan.Total = &choice.Summary
+			plan.Pieces, plan.Deltas, plan.Total = []piece{{Keep: parent.Data.Chunks}}, parent.Data.Deltas, &choice.Summary
 		case ByChunks:
 			plan.Pieces = piecesOf(parent.Data.Chunks, choice.Dirty)
+		case ByWhole:
 		}
-		switch {
-		case choice.Way == ByDelta && len(t.Key) == 0: // rows that came are chunks like others
-			added, err := writeChunks(ctx, packer, choice.Rows)
-			if err != nil {
-				return nil, fmt.Errorf("store the new rows of %s: %w", t.ID(), err)
-			}
-			plan.Pieces = append(plan.Pieces, piece{Keep: added})
-		case choice.Way == ByDelta:
-			deltas, err := WriteDelta(ctx, packer, choice.Rows)
-			if err != nil {
-				return nil, fmt.Errorf("store the changed rows of %s: %w", t.ID(), err)
-			}
-			plan.Deltas = append(plan.Deltas[:len(plan.Deltas):len(plan.Deltas)], deltas...)
-		}
-		choice.Rows = nil
 	}
-	if err := packer.Flush(ctx); err != nil {
-		return nil, fmt.Errorf("store changed rows: %w", err)
-	}
-	return plans, nil
+	return plans
 }
 
 // piecesOf are the chunks that are kept and the ranges that are read, in order.

@@ -2,6 +2,11 @@ package snapshot
 
 import (
 	"context"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,11 +21,19 @@ import (
 type fakeChanges struct {
 	changed Changed
 	asked   int
+	// earlier did not fit into memory.
+	earlier []Changed
 }
 
-func (c *fakeChanges) Since(context.Context, topology.GTIDSet, topology.GTIDSet, Schema, int64) (Changed, error) {
+func (c *fakeChanges) Since(_ context.Context, _, _ topology.GTIDSet, _ Schema, memory Memory) (Changed, error) {
 	c.asked++
-	return c.changed, nil
+	for _, changed := range c.earlier {
+		if err := changed.LimitMemory(Memory{Settle: memory.Settle}); err != nil {
+			return Changed{}, err
+		}
+	}
+	c.earlier = nil
+	return Changed{Tables: maps.Clone(c.changed.Tables), Latest: c.changed.Latest}, nil
 }
 
 // appended are the rows from..upto of the fake source's numbered table, as new ones.
@@ -74,19 +87,20 @@ func TestOnlyWhatChangedIsRead(t *testing.T) {
 	assert.Equal(t, int64(40_005), third.Tables[1].Rows)
 	assert.Empty(t, source.reads)
 	assert.Equal(t, first.Point, third.FullAt)
+	assert.Equal(t, catalogOf(t, r, third).Tables[1].Deltas[0].Upserts.Bytes+third.Catalog.Bytes, third.Totals.StoredBytes)
 
-	source.rows += 50
-	log.changed = appended(t, source, 40_006, 40_055)
-	log.changed.Tables[third.Tables[1].TableID].ForgetRows("asked for")
+	source.rows += 30_000
+	log.earlier, log.changed = []Changed{appended(t, source, 40_006, 70_000)}, appended(t, source, 70_001, 70_005)
 	fourth := take()
 	assert.Equal(t, "chunks", way(fourth))
 	assert.Equal(t, map[string]int{"numbered": 1}, source.reads)
-	assert.Less(t, fourth.Totals.ReadBytes, int64(2<<20))
+	assert.Less(t, fourth.Totals.ReadBytes, int64(4<<20))
 	assert.Empty(t, catalogOf(t, r, fourth).Tables[1].Deltas, "chunks that are read again have what was in deltas")
 
 	r.Full = true
 	source.rows += 7
-	log.changed = appended(t, source, 40_056, 40_062)
+	log.changed = appended(t, source, 70_010, 70_012)
+	log.earlier = []Changed{appended(t, source, 70_006, 70_009)}
 	fifth := take()
 	assert.True(t, fifth.Full)
 	assert.Empty(t, fifth.Drifted)
@@ -95,6 +109,12 @@ func TestOnlyWhatChangedIsRead(t *testing.T) {
 	assert.Equal(t, []TableID{fifth.Tables[1].TableID}, take().Drifted)
 
 	r.Full = false
+	r.Parent.GTIDs = r.Parent.GTIDs.Union(gtids(t))
+	ahead := take()
+	assert.True(t, ahead.Full)
+	assert.Empty(t, ahead.Parent)
+	assert.Contains(t, ahead.Warnings, "everything was read: the server lacks transactions that the snapshot before has: "+gtids(t).String())
+
 	r.Parent.UUID = "another"
 	log.asked = 0
 	assert.Contains(t, take().Warnings, "everything was read: the snapshot before is of another server")
@@ -103,6 +123,85 @@ func TestOnlyWhatChangedIsRead(t *testing.T) {
 	m, err := Take(t.Context(), r)
 	require.NoError(t, err)
 	assert.True(t, m.Full, "a damaged snapshot is none to build on")
+}
+
+func TestManyRowsOfATableWithATextKeyBecomeDeltas(t *testing.T) {
+	table := accountTable
+	table.Key = []int{1}
+	parent := &Parent{Table: table, Summary: TableSummary{Rows: 1e6, Bytes: 1 << 30}, Data: TableData{Chunks: []Chunk{{Raw: 1 << 30}}}}
+	r := request(t, nil, objecttest.NewMemory())
+	packer := NewPacker(r.Store, r.Codec, "data/")
+	defer packer.Close()
+	for i := range 2 * maxDeltas {
+		change := &TableChanges{}
+		require.NoError(t, change.Note(&table, nil, accountRow(i, fmt.Sprint(i, strings.Repeat(" ", deltaBytes/2)))))
+		choice, err := Choose(table, parent, change)
+		require.NoError(t, err)
+		require.Equal(t, ByDelta, choice.Way, choice.Why)
+		require.NoError(t, parent.advance(t.Context(), packer, choice))
+	}
+	assert.Len(t, parent.Data.Deltas, 2*maxDeltas)
+	assert.EqualValues(t, 1e6+2*maxDeltas, parent.Summary.Rows)
+}
+
+func TestTheSnapshotOfAStaleReplicaIsAsOldAsItsData(t *testing.T) {
+	at := func(second int64) time.Time { return time.Unix(second, 0).UTC() }
+	parent := Manifest{Point: at(50), GTIDs: gtids(t)}
+	for fact, c := range map[string]struct {
+		current time.Time
+		before  *base
+		point   time.Time
+	}{
+		"the server knows":            {at(60), nil, at(60)},
+		"nobody knows":                {time.Time{}, nil, at(100)},
+		"it is the parent's data":     {time.Time{}, &base{manifest: parent}, at(50).Add(time.Millisecond)},
+		"the parent was newer":        {at(10), &base{manifest: parent}, at(50).Add(time.Millisecond)},
+		"the log knows":               {time.Time{}, &base{manifest: Manifest{Point: at(50)}, latest: at(70)}, at(70)},
+		"the log could not be read":   {time.Time{}, &base{manifest: Manifest{Point: at(50)}}, at(100)},
+		"the master's clock is ahead": {at(200), nil, at(100)},
+	} {
+		m := Manifest{Point: at(100), GTIDs: gtids(t)}
+		m.backdate(Staleness{Why: "its applier is stopped", Current: c.current}, c.before)
+		assert.Equal(t, c.point, m.Point, fact)
+		assert.Contains(t, m.Warnings[0], "its applier is stopped", fact)
+	}
+}
+
+// yieldingSource gives way so many times.
+type yieldingSource struct {
+	fakeSource
+	times int
+}
+
+func (s *yieldingSource) Open(ctx context.Context, workers int) (Point, error) {
+	_, err := s.fakeSource.Open(ctx, workers)
+	return s, err
+}
+
+func (s *yieldingSource) Done(_ context.Context, t Table) error {
+	if t.Name != "plain" || s.times == 0 {
+		return nil
+	}
+	s.times--
+	return ErrGaveWay
+}
+
+func TestASnapshotThatGaveWayIsBegunAgain(t *testing.T) {
+	m, err := Take(t.Context(), request(t, &yieldingSource{times: 1}, objecttest.NewMemory()))
+	require.NoError(t, err)
+	assert.Contains(t, m.Warnings, "it was begun again: the snapshot gave way")
+	_, err = Take(t.Context(), request(t, &yieldingSource{times: mostRetakes + 1}, objecttest.NewMemory()))
+	assert.ErrorIs(t, err, ErrGaveWay)
+}
+
+func TestRandomHexadecimalTextIsCompressed(t *testing.T) {
+	codec, err := NewCodec()
+	require.NoError(t, err)
+	random := make([]byte, 1<<19)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(random)
+	sealed, err := codec.Seal(nil, hex.AppendEncode(nil, random))
+	require.NoError(t, err)
+	assert.Less(t, len(sealed), len(random)*11/10)
 }
 
 func TestWhenAFullOneIsDue(t *testing.T) {

@@ -1,7 +1,11 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -9,10 +13,17 @@ import (
 // Changes says what a server's own log knows of the time between two snapshots.
 type Changes interface {
 	// Since reads the transactions that upto has and from lacks, and gives what they
-	// changed in each table of the schema, which is the server's at upto. It
-	// remembers about limit bytes at most; what does not fit is told by its keys, or
-	// as a table to be read whole. What the log cannot tell is no error.
-	Since(ctx context.Context, from, upto topology.GTIDSet, schema Schema, limit int64) (Changed, error)
+	// changed in each table of the schema, which is the server's at upto. What
+	// does not fit into memory is handed over on the way. What the log cannot tell is no error.
+	Since(ctx context.Context, from, upto topology.GTIDSet, schema Schema, memory Memory) (Changed, error)
+}
+
+// Memory bounds what is remembered of the log.
+type Memory struct {
+	// Limit is about how many bytes.
+	Limit int64
+	// Settle takes over the changes of a table so far, which are then forgotten.
+	Settle func(TableID, *TableChanges) error
 }
 
 // Changed is what happened between two snapshots.
@@ -21,6 +32,8 @@ type Changed struct {
 	Whole string
 	// Tables has a row for each table that changed, or may have.
 	Tables map[TableID]*TableChanges
+	// Latest is when the last of the transactions was committed at the master. It is zero without any, and with Whole.
+	Latest time.Time
 	// ReadBytes were read from the log.
 	ReadBytes int64
 }
@@ -29,8 +42,6 @@ type Changed struct {
 type TableChanges struct {
 	// Whole says why the table must be read whole: then the rest is empty.
 	Whole string
-	// KeysOnly says why it is not known what is in the rows, only which they are.
-	KeysOnly string
 	// Rows are the changed rows by their key: the canonical row of the key's columns alone.
 	Rows map[string]RowChange
 	// Added are the canonical rows that came to a table without a key.
@@ -69,15 +80,6 @@ func (c *Changed) For(id TableID) *TableChanges {
 func (t *TableChanges) ReadWhole(why string) {
 	if t.Whole == "" {
 		*t = TableChanges{Whole: why}
-	}
-}
-
-// ForgetRows leaves nothing but the keys.
-func (t *TableChanges) ForgetRows(why string) {
-	t.KeysOnly, t.Bytes = why, 0
-	for key := range t.Rows {
-		t.Rows[key] = RowChange{}
-		t.Bytes += int64(len(key)) + rowOverhead
 	}
 }
 
@@ -132,13 +134,13 @@ func (t *TableChanges) leave(key string, before []byte) {
 		change = RowChange{Was: true, Size: int64(len(before))}
 		change.Sum.Add(before)
 		t.Bytes += int64(len(key)) + rowOverhead
-	case t.KeysOnly == "" && string(change.Now) != string(before):
+	case string(change.Now) != string(before):
 		t.ReadWhole("the binary log contradicts itself: a row was not what it had become before")
 		return
 	}
 	t.Bytes -= int64(len(change.Now))
 	change.Now = nil
-	t.put(key, change)
+	t.Rows[key] = change
 }
 
 func (t *TableChanges) arrive(key string, after []byte) {
@@ -148,20 +150,12 @@ func (t *TableChanges) arrive(key string, after []byte) {
 	change, known := t.Rows[key]
 	if !known {
 		t.Bytes += int64(len(key)) + rowOverhead
-	} else if t.KeysOnly == "" && change.Now != nil {
+	} else if change.Now != nil {
 		t.ReadWhole("the binary log contradicts itself: a row was inserted that was there")
 		return
 	}
 	t.Bytes += int64(len(after))
 	change.Now = after
-	t.put(key, change)
-}
-
-func (t *TableChanges) put(key string, change RowChange) {
-	if t.KeysOnly != "" {
-		t.Bytes -= int64(len(change.Now))
-		change = RowChange{}
-	}
 	t.Rows[key] = change
 }
 
@@ -178,26 +172,27 @@ func KeyRow(dst []byte, table *Table, row []byte) ([]byte, error) {
 	return JoinRow(dst, wires, values), nil
 }
 
-// LimitMemory forgets as much as needed to remember no more than limit bytes, of the tables
-// that take the most: first what is in their rows, if parts of them can be read
-// again by key, then everything.
-func (c *Changed) LimitMemory(tables map[TableID]*Table, limit int64) {
-	const why = "too much of it changed to remember"
-	for {
-		total, largest := int64(0), TableID{}
-		for id, t := range c.Tables {
-			total += t.Bytes
-			if l := c.Tables[largest]; l == nil || t.Bytes > l.Bytes {
-				largest = id
-			}
-		}
-		if total <= limit || total == 0 {
-			return
-		}
-		if t, table := c.Tables[largest], tables[largest]; table != nil && table.Seekable() && t.KeysOnly == "" {
-			t.ForgetRows(why)
-		} else {
-			t.ReadWhole(why)
-		}
+// LimitMemory does nothing while the changes are within the limit. Beyond it, it has those of the tables that take the most
+// settled, until half of the limit is free.
+func (c *Changed) LimitMemory(memory Memory) error {
+	total := int64(0)
+	for _, t := range c.Tables {
+		total += t.Bytes
 	}
+	if total <= memory.Limit {
+		return nil
+	}
+	largestFirst := func(a, b TableID) int { return cmp.Compare(c.Tables[b].Bytes, c.Tables[a].Bytes) }
+	for _, id := range slices.SortedFunc(maps.Keys(c.Tables), largestFirst) {
+		if total <= memory.Limit/2 {
+			break
+		}
+		t := c.Tables[id]
+		total -= t.Bytes
+		if err := memory.Settle(id, t); err != nil {
+			return err
+		}
+		*t = TableChanges{Whole: t.Whole}
+	}
+	return nil
 }

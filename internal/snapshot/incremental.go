@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -26,17 +27,41 @@ const (
 	deltaCost = 3
 	// rangeCost is what one more range to read costs.
 	rangeCost = 16 << 10
-	// maxDeltaShare bounds a table's deltas to this part of its chunks, and
-	// maxDeltas their number: a restore must not spend most of its time on deltas.
+	// maxDeltaShare bounds a table's deltas to this part of its chunks, and maxDeltas the number of small ones: a restore must
+	// not spend most of its time on deltas. A table of which no part can be read by itself may have as much as its chunks.
 	maxDeltaShare = 2
 	maxDeltas     = 64
 )
 
-// Parent is what the earlier snapshot says of a table.
+// Parent is what the earlier snapshot says of a table, with the changes since then that are settled: see advance.
 type Parent struct {
 	Table   Table
 	Summary TableSummary
 	Data    TableData
+	// settled is the choice for these changes, without its rows; zero if there are none.
+	settled Choice
+}
+
+// advance takes a choice in, so that the next changes can be chosen for. The rows of a delta are stored at once, and of the
+// others only the places of their chunks are remembered. So memory does not grow with the number of changed rows.
+func (p *Parent) advance(ctx context.Context, packer *Packer, choice Choice) error {
+	switch {
+	case choice.Way == ByDelta && len(p.Table.Key) == 0: // rows that came are chunks like others
+		added, err := writeChunks(ctx, packer, choice.Rows)
+		if err != nil {
+			return fmt.Errorf("store the new rows of %s: %w", p.Table.ID(), err)
+		}
+		p.Data.Chunks = append(p.Data.Chunks, added...)
+	case choice.Way == ByDelta:
+		deltas, err := WriteDelta(ctx, packer, choice.Rows)
+		if err != nil {
+			return fmt.Errorf("store the changed rows of %s: %w", p.Table.ID(), err)
+		}
+		p.Data.Deltas = append(p.Data.Deltas, deltas...)
+	}
+	choice.Rows = nil
+	p.Summary, p.settled = choice.Summary, choice
+	return nil
 }
 
 // Choice is how one table is taken, and what for.
@@ -73,35 +98,34 @@ func Choose(table Table, parent *Parent, change *TableChanges) (Choice, error) {
 	case !sameDefinition(parent.Table, table):
 		return Choice{Way: ByWhole, Why: "its definition changed"}, nil
 	case change == nil:
-		return Choice{Way: BySame, Expected: true, Summary: parent.Summary}, nil
+		change = &TableChanges{}
 	case change.Whole != "":
 		return Choice{Way: ByWhole, Why: change.Whole}, nil
 	}
-	choice := Choice{Way: ByWhole, Why: change.KeysOnly, Summary: parent.Summary}
+	settled := parent.settled
+	choice := Choice{Way: cmp.Or(settled.Way, BySame), Why: settled.Why, Dirty: settled.Dirty, Expected: true, Summary: parent.Summary}
 	added, err := choice.gather(table, parent, change)
 	if err != nil {
 		return Choice{}, err
 	}
-	if len(choice.Rows) == 0 {
-		choice.Way = BySame
+	if len(choice.Rows) == 0 || settled.Way == ByWhole {
+		choice.Rows = nil
 		return choice, nil
 	}
+	choice.Way, choice.Dirty = ByWhole, nil
 	best := readCost*(parent.Summary.Bytes+max(0, grown(choice.Rows))) + rangeCost
 	if dirty, cost, possible := dirtyChunks(table, parent, choice.Rows); possible && cost < best {
 		choice.Way, choice.Dirty, best = ByChunks, dirty, cost
 	}
-	switch why := againstDelta(parent, added); {
-	case change.KeysOnly != "":
+	switch why := againstDelta(table, parent, added); {
+	case settled.Way == ByChunks: // the earlier rows are forgotten
 	case why != "":
 		choice.Why = why
-	case deltaCost*added < best:
+	case deltaCost*added < best || len(table.Key) == 0:
 		choice.Way, choice.Dirty = ByDelta, nil
 	}
-	if choice.Why == "" && choice.Way != ByDelta {
-		choice.Why = "that many rows changed"
-	}
 	if choice.Way != ByDelta {
-		choice.Rows = nil
+		choice.Why, choice.Rows = cmp.Or(choice.Why, "that many rows changed"), nil
 	}
 	return choice, nil
 }
@@ -109,7 +133,6 @@ func Choose(table Table, parent *Parent, change *TableChanges) (Choice, error) {
 // gather sorts the rows that are others than before, and reckons the table's new
 // summary from them. It returns about how many bytes they have.
 func (c *Choice) gather(table Table, parent *Parent, change *TableChanges) (added int64, err error) {
-	c.Expected = change.KeysOnly == ""
 	for _, row := range change.Added {
 		c.Summary.Sum.Add(row)
 		c.Summary.Rows++
@@ -118,32 +141,25 @@ func (c *Choice) gather(table Table, parent *Parent, change *TableChanges) (adde
 		added += int64(len(row))
 	}
 	isKey := keyTable(table)
-	average := int64(100)
-	if parent.Summary.Rows > 0 {
-		average = parent.Summary.Bytes / parent.Summary.Rows
-	}
+	c.Rows = slices.Grow(c.Rows, len(change.Rows))
 	for key, row := range change.Rows {
-		if change.KeysOnly == "" {
-			var now Sum
-			if row.Now != nil {
-				now.Add(row.Now)
-			}
-			if row.Was == (row.Now != nil) && row.Sum == now {
-				continue // it is as it was
-			}
-			c.Summary.Sum.Part(row.Sum)
-			c.Summary.Sum.Join(now)
-			c.Summary.Bytes += int64(len(row.Now)) - row.Size
-			if row.Was {
-				c.Summary.Rows--
-			}
-			if row.Now != nil {
-				c.Summary.Rows++
-			}
-			added += int64(len(key) + len(row.Now))
-		} else {
-			added += average
+		var now Sum
+		if row.Now != nil {
+			now.Add(row.Now)
 		}
+		if row.Was == (row.Now != nil) && row.Sum == now {
+			continue // it is as it was
+		}
+		c.Summary.Sum.Part(row.Sum)
+		c.Summary.Sum.Join(now)
+		c.Summary.Bytes += int64(len(row.Now)) - row.Size
+		if row.Was {
+			c.Summary.Rows--
+		}
+		if row.Now != nil {
+			c.Summary.Rows++
+		}
+		added += int64(max(len(key), len(row.Now)))
 		changed := ChangedRow{Key: []byte(key), Now: row.Now, at: -1, grows: int64(len(row.Now)) - row.Size}
 		if table.Seekable() {
 			if changed.seek, err = isKey.KeyOf(changed.Key); err != nil {
@@ -153,7 +169,7 @@ func (c *Choice) gather(table Table, parent *Parent, change *TableChanges) (adde
 		}
 		c.Rows = append(c.Rows, changed)
 	}
-	slices.SortStableFunc(c.Rows, func(a, b ChangedRow) int {
+	slices.SortFunc(c.Rows[len(change.Added):], func(a, b ChangedRow) int {
 		if a.seek != nil {
 			return a.seek.Compare(b.seek)
 		}
@@ -201,6 +217,9 @@ func dirtyChunks(table Table, parent *Parent, rows []ChangedRow) (dirty []int, c
 		return nil, 0, false
 	}
 	isDirty := make([]bool, len(parent.Data.Chunks))
+	for _, at := range parent.settled.Dirty {
+		isDirty[at] = true
+	}
 	for _, delta := range parent.Data.Deltas {
 		if len(delta.Touches) == 0 {
 			return nil, 0, false
@@ -229,13 +248,20 @@ func dirtyChunks(table Table, parent *Parent, rows []ChangedRow) (dirty []int, c
 }
 
 // againstDelta says why the table gets no delta more.
-func againstDelta(parent *Parent, added int64) string {
-	bytes, count := added, len(parent.Data.Deltas)
+func againstDelta(table Table, parent *Parent, added int64) string {
+	if len(table.Key) == 0 {
+		return "" // its new rows are chunks
+	}
+	bytes, small := added, 0
 	for _, delta := range parent.Data.Deltas {
+		size := int64(0)
 		for _, c := range []*Chunk{delta.Deletes, delta.Upserts} {
 			if c != nil {
-				bytes += c.Raw
+				size += c.Raw
 			}
+		}
+		if bytes += size; size < deltaBytes/2 {
+			small++
 		}
 	}
 	chunks := int64(0)
@@ -243,10 +269,12 @@ func againstDelta(parent *Parent, added int64) string {
 		chunks += c.Raw
 	}
 	switch {
-	case bytes > max(chunks/maxDeltaShare, 1<<20):
+	case bytes > max(chunks, 1<<20):
+		return "its deltas would be larger than the rest of it"
+	case table.Seekable() && bytes > max(chunks/maxDeltaShare, 1<<20):
 		return fmt.Sprintf("its deltas would be more than one part in %d of it", maxDeltaShare)
-	case count >= maxDeltas:
-		return fmt.Sprintf("it has %d deltas", count)
+	case small >= maxDeltas+int(bytes/deltaBytes):
+		return fmt.Sprintf("it has %d deltas", len(parent.Data.Deltas))
 	}
 	return ""
 }
@@ -256,6 +284,6 @@ var autoIncrement = regexp.MustCompile(`(?m)(^\).*?) AUTO_INCREMENT=\d+`)
 // sameDefinition is whether rows mean the same in both. The next value of
 // AUTO_INCREMENT is in the schema, and not a matter of rows.
 func sameDefinition(a, b Table) bool {
-	return autoIncrement.ReplaceAllString(a.Create, "$1") == autoIncrement.ReplaceAllString(b.Create, "$1") &&
+	return (a.Create == b.Create || autoIncrement.ReplaceAllString(a.Create, "$1") == autoIncrement.ReplaceAllString(b.Create, "$1")) &&
 		slices.Equal(a.Columns, b.Columns) && slices.Equal(a.Key, b.Key)
 }

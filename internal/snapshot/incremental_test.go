@@ -35,7 +35,9 @@ type tableWorld struct {
 	parent *Parent
 	change *TableChanges
 	serial int
-	ways   map[Way]int
+	// remembers is how many changed rows fit into memory.
+	remembers int
+	ways      map[Way]int
 }
 
 func (w *tableWorld) set(id int, note string, there bool) {
@@ -53,6 +55,23 @@ func (w *tableWorld) set(id int, note string, there bool) {
 		return
 	}
 	require.NoError(w.t, w.change.Note(&w.table, before, after))
+	if w.parent != nil && len(w.change.Rows) >= w.remembers {
+		w.settle(w.t.Context())
+	}
+}
+
+// settle takes the changes so far into the parent.
+func (w *tableWorld) settle(ctx context.Context) Choice {
+	w.serial++
+	packer := NewPacker(w.store, w.codec, fmt.Sprintf("data/%d/", w.serial))
+	choice, err := Choose(w.table, w.parent, w.change)
+	require.NoError(w.t, err)
+	if choice.Expected {
+		require.NoError(w.t, w.parent.advance(ctx, packer, choice))
+	}
+	require.NoError(w.t, packer.Flush(ctx))
+	w.change = &TableChanges{}
+	return choice
 }
 
 // read cuts the rows of a range in chunks of about ten rows.
@@ -89,18 +108,12 @@ func (w *tableWorld) read(ctx context.Context, p *Packer, r Range) (chunks []Chu
 
 // snapshot takes the table and returns how.
 func (w *tableWorld) snapshot(ctx context.Context) Choice {
-	w.serial++
-	packer := NewPacker(w.store, w.codec, fmt.Sprintf("data/%d/", w.serial))
-	choice, err := Choose(w.table, w.parent, w.change)
-	require.NoError(w.t, err)
+	choice := w.settle(ctx)
+	packer := NewPacker(w.store, w.codec, fmt.Sprintf("data/%d/read-", w.serial))
 	next := &Parent{Table: w.table}
 	switch choice.Way {
-	case BySame:
+	case BySame, ByDelta:
 		next.Data = w.parent.Data
-	case ByDelta:
-		deltas, err := WriteDelta(ctx, packer, choice.Rows)
-		require.NoError(w.t, err)
-		next.Data = TableData{Chunks: w.parent.Data.Chunks, Deltas: append(slices.Clone(w.parent.Data.Deltas), deltas...)}
 	case ByChunks:
 		plan := tablePlan{Pieces: piecesOf(w.parent.Data.Chunks, choice.Dirty)}
 		fresh := make([][]Chunk, len(plan.Pieces))
@@ -176,7 +189,7 @@ func TestEveryWayGivesTheRowsThereAre(t *testing.T) {
 		codec, err := NewCodec()
 		require.NoError(t, err)
 		w := &tableWorld{t: t, table: accountTable, store: objecttest.NewMemory(), codec: codec, rows: map[int]string{},
-			change: &TableChanges{}, ways: seen}
+			change: &TableChanges{}, ways: seen, remembers: []int{3, 15, 1000}[seed%3]}
 		note := func() string {
 			text := make([]byte, 50+r.IntN(5000))
 			for i := range text {
@@ -211,9 +224,6 @@ func TestEveryWayGivesTheRowsThereAre(t *testing.T) {
 				for range r.IntN(300) {
 					w.set(r.IntN(1000)-500, note(), r.IntN(3) > 0)
 				}
-			}
-			if r.IntN(4) == 0 {
-				w.change.ForgetRows("asked for")
 			}
 			w.snapshot(t.Context())
 			require.True(t, maps.Equal(w.rows, w.restored(t.Context())), "seed %d", seed)

@@ -30,6 +30,7 @@ type Packer struct {
 	bytes  int64         // of the present pack
 	last   Ref           // its last piece
 	sealed []byte        // memory for one piece
+	stored int64         // bytes of all pieces
 }
 
 // NewPacker returns a Packer whose packs' keys are prefix and a number. No other Packer may ever use that prefix.
@@ -68,6 +69,7 @@ func (p *Packer) add(ctx context.Context, plain []byte) (Ref, error) {
 	p.last = refTo(p.key(), sealed)
 	p.last.Offset = p.bytes
 	p.bytes += p.last.Bytes
+	p.stored += p.last.Bytes
 	return p.last, nil
 }
 

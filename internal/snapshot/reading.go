@@ -26,6 +26,16 @@ type tablePlan struct {
 	Total *TableSummary
 }
 
+// reads counts the ranges that are read.
+func (p tablePlan) reads() (n int) {
+	for _, piece := range p.Pieces {
+		if piece.Read != nil {
+			n++
+		}
+	}
+	return n
+}
+
 // piece is either chunks of an earlier snapshot or a range that is read.
 type piece struct {
 	Keep []Chunk
@@ -47,6 +57,7 @@ type reading struct {
 
 	mu       sync.Mutex
 	chunks   [][][]Chunk // by table, piece and place in it
+	unsent   []int       // ranges that the server has not sent to the end, by table
 	left     []int       // ranges that are not read to the end, by table
 	progress Progress
 	began    time.Time
@@ -68,7 +79,8 @@ func newReading(r TakeRequest, id string, point Point, schema Schema) *reading {
 	d := &reading{
 		request: r, point: point, tables: schema.Tables, prefix: DataPrefix(r.Product, id),
 		sealers: min(r.Workers, runtime.GOMAXPROCS(0)),
-		chunks:  make([][][]Chunk, len(schema.Tables)), left: make([]int, len(schema.Tables)), began: time.Now(),
+		chunks:  make([][][]Chunk, len(schema.Tables)), left: make([]int, len(schema.Tables)),
+		unsent: make([]int, len(schema.Tables)), began: time.Now(),
 	}
 	if r.BytesPerSecond > 0 { // a short burst, so that an idle time is not made up for at full speed
 		d.limiter = rate.NewLimiter(rate.Limit(r.BytesPerSecond), int(max(1, r.BytesPerSecond/10)))
@@ -118,6 +130,9 @@ func (d *reading) run(ctx context.Context, plans []tablePlan) (Catalog, error) {
 				if err := d.read(ctx, worker, j, read); err != nil {
 					return err
 				}
+				if err := d.sent(ctx, j.table); err != nil {
+					return err
+				}
 			}
 			return nil
 		})
@@ -144,9 +159,13 @@ func (d *reading) run(ctx context.Context, plans []tablePlan) (Catalog, error) {
 // order gives out the ranges: what keeps the applier waiting first, then the largest
 // tables, so that none of them is left for one worker at the end.
 func (d *reading) order(ctx context.Context, plans []tablePlan, jobs chan<- job) error {
-	order := make([]int, len(d.tables))
-	for i := range order {
-		order[i] = i
+	var order []int
+	for i, plan := range plans {
+		if plan.Way == wayWhole || plan.reads() > 0 {
+			order = append(order, i)
+		} else if err := d.begin(ctx, i, plan); err != nil { // the server may change it from now on
+			return err
+		}
 	}
 	late := func(t Table) int {
 		if t.Engine == "InnoDB" {
@@ -169,18 +188,9 @@ func (d *reading) order(ctx context.Context, plans []tablePlan, jobs chan<- job)
 				plan.Pieces = append(plan.Pieces, piece{Read: &r})
 			}
 		}
-		reads := 0
-		for _, p := range plan.Pieces {
-			if p.Read != nil {
-				reads++
-			}
+		if err := d.begin(ctx, i, *plan); err != nil {
+			return err
 		}
-		d.mu.Lock()
-		d.chunks[i], d.left[i] = make([][]Chunk, len(plan.Pieces)), reads
-		if reads == 0 {
-			d.progress.Done++
-		}
-		d.mu.Unlock()
 		for k, p := range plan.Pieces {
 			if p.Read == nil {
 				continue
@@ -193,6 +203,33 @@ func (d *reading) order(ctx context.Context, plans []tablePlan, jobs chan<- job)
 		}
 	}
 	return nil
+}
+
+// begin notes how many ranges of a table are to be read.
+func (d *reading) begin(ctx context.Context, table int, plan tablePlan) error {
+	reads := plan.reads()
+	d.mu.Lock()
+	d.chunks[table], d.left[table], d.unsent[table] = make([][]Chunk, len(plan.Pieces)), reads, reads
+	if reads == 0 {
+		d.progress.Done++
+	}
+	d.mu.Unlock()
+	if reads > 0 {
+		return nil
+	}
+	return d.point.Done(ctx, d.tables[table])
+}
+
+// sent notes that the server has sent a range, and releases the table after its last.
+func (d *reading) sent(ctx context.Context, table int) error {
+	d.mu.Lock()
+	d.unsent[table]--
+	last := d.unsent[table] == 0
+	d.mu.Unlock()
+	if !last {
+		return nil
+	}
+	return d.point.Done(ctx, d.tables[table])
 }
 
 // read cuts the rows of a range into chunks. Each but the last ends with a row whose

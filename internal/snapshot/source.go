@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
@@ -17,6 +18,7 @@ type Source interface {
 
 // Point is a server at one set of transactions, however long it is read.
 type Point interface {
+	// About may say more of Stall and Warnings once the tables are read.
 	About() About
 	// Schema is everything but the rows, at the same point.
 	Schema(ctx context.Context) (Schema, error)
@@ -31,7 +33,22 @@ type Point interface {
 	// table is Seekable. Workers are numbered from 0, and each reads one range at a time.
 	// A row is only good during the call.
 	Read(ctx context.Context, worker int, t Table, r Range, yield func(row []byte) error) error
+	// Done says that nothing more is read of a table, so that the server may change it. After the last table, an error says
+	// that what was read cannot be trusted.
+	Done(ctx context.Context, t Table) error
 	Close() error
+}
+
+// ErrGaveWay says that a Point was given up, because the server waited for a table that could not be read in time. A Source
+// does that only a few times in a row for one table.
+var ErrGaveWay = errors.New("the snapshot gave way")
+
+// Staleness says that a replica was behind its source at a Point.
+type Staleness struct {
+	// Why is a clause about the server, such as "its applier is stopped".
+	Why string
+	// Current is when the master had this data. It is zero if the server does not know.
+	Current time.Time
 }
 
 // About says what a Point is.
@@ -40,8 +57,10 @@ type About struct {
 	GTIDs topology.GTIDSet
 	// UUID and Version are the server's.
 	UUID, Version string
-	// At is when the data was as it is in the point, by the own clock.
+	// At is when the server had the data of the point, by the own clock.
 	At time.Time
+	// Stale is nil unless the master had newer data by then.
+	Stale *Staleness
 	// Stall is for how long the applier stood still, or, at a server that takes writes,
 	// for how long those waited.
 	Stall time.Duration

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -61,6 +62,21 @@ func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 	if r.Workers <= 0 {
 		r.Workers = 4
 	}
+	var earlier []string
+	for {
+		m, err := takeOnce(ctx, r, earlier)
+		if !errors.Is(err, ErrGaveWay) || len(earlier) == mostRetakes {
+			return m, err
+		}
+		earlier = append(earlier, "it was begun again: "+err.Error())
+	}
+}
+
+// mostRetakes bounds how often a snapshot that gave way is begun again at once.
+const mostRetakes = 6
+
+// takeOnce tries once. The warnings are about the tries before.
+func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, error) {
 	m := Manifest{Format: Format, Product: r.Product, Epoch: r.Epoch, Server: r.Server, Started: time.Now().UTC(), Full: true}
 	m.ID, m.Timeline = NewID(m.Started, r.Epoch), max(r.Timeline, FirstTimeline)
 	point, err := r.Source.Open(ctx, r.Workers)
@@ -69,8 +85,8 @@ func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 	}
 	defer point.Close()
 	about := point.About()
-	m.UUID, m.Version, m.GTIDs, m.Warnings = about.UUID, about.Version, about.GTIDs, about.Warnings
-	m.Point, m.StallMs = about.At.UTC(), about.Stall.Milliseconds()
+	m.UUID, m.Version, m.GTIDs = about.UUID, about.Version, about.GTIDs
+	m.Point = about.At.UTC()
 	if r.Diverged != nil {
 		m.Diverged = r.Diverged(about)
 	}
@@ -79,12 +95,12 @@ func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 		return m, fmt.Errorf("read the schema: %w", err)
 	}
 	noteEvents(schema.Objects, r.DisabledEvents)
-	before, why, err := findBase(ctx, r, about, schema)
+	before, why, err := findBase(ctx, r, about)
 	if err != nil {
 		return m, caused(ctx, err)
 	}
 	if why != "" {
-		m.Warnings = append(m.Warnings, "everything was read: "+why)
+		warnings = append(warnings, "everything was read: "+why)
 	}
 	reading := newReading(r, m.ID, point, schema)
 	plans := make([]tablePlan, len(schema.Tables))
@@ -92,13 +108,16 @@ func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 		plans[i].Way = wayWhole
 	}
 	m.FullAt = m.Point
-	if before != nil && !r.Full {
-		m.Full, m.Parent, m.FullAt = false, before.manifest.ID, before.manifest.FullAt
-		packer := NewPacker(r.Store, r.Codec, reading.prefix+"d-")
-		defer packer.Close()
-		if plans, err = before.plans(ctx, packer, schema); err != nil {
+	deltas := NewPacker(r.Store, r.Codec, reading.prefix+"d-")
+	defer deltas.Close()
+	if before != nil {
+		if err := before.choose(ctx, r, deltas, about, schema); err != nil {
 			return m, caused(ctx, err)
 		}
+	}
+	if before != nil && !r.Full {
+		m.Full, m.Parent, m.FullAt = false, before.manifest.ID, before.manifest.FullAt
+		plans = before.plans(schema)
 		reading.progress.Estimate = before.estimate(point, schema.Tables)
 	}
 	catalog, err := reading.run(ctx, plans)
@@ -109,8 +128,32 @@ func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 	if before != nil {
 		m.Drifted = before.drifted(m.Tables)
 	}
-	m.Totals.ReadBytes, m.Totals.StoredBytes = reading.progress.Bytes, reading.progress.Stored
+	m.Totals.ReadBytes, m.Totals.StoredBytes = reading.progress.Bytes, reading.progress.Stored+deltas.stored
+	about = point.About()
+	m.StallMs, m.Warnings = about.Stall.Milliseconds(), slices.Concat(about.Warnings, warnings)
+	if about.Stale != nil {
+		m.backdate(*about.Stale, before)
+	}
 	return m, finish(ctx, r, before, &m, schema, catalog)
+}
+
+// backdate moves the Point of a replica that was behind to when the master had its data, and warns. The Point is never before a
+// transaction of the snapshot: a restore to a time between them would have too much. before may be nil.
+func (m *Manifest) backdate(stale Staleness, before *base) {
+	current := stale.Current
+	if before != nil && (!current.IsZero() || !before.latest.IsZero() || m.GTIDs.Equal(before.manifest.GTIDs)) {
+		afterParent := before.manifest.Point.Add(time.Millisecond) // snapshots are ordered by their Points
+		current = slices.MaxFunc([]time.Time{current, before.latest, afterParent}, time.Time.Compare)
+	}
+	age := "of an unknown age"
+	if !current.IsZero() {
+		if current.Before(m.Point) {
+			m.Point = current.UTC()
+		}
+		age = "as of " + m.Point.Format(time.RFC3339)
+	}
+	m.Warnings = append(m.Warnings, fmt.Sprintf("the data is %s and may lack later changes, because %s was behind the master: %s", age,
+		m.Server, stale.Why))
 }
 
 // noteEvents says of events that sleep at a replica what they are at the master.

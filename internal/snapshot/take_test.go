@@ -44,6 +44,8 @@ func (s *fakeSource) Open(context.Context, int) (Point, error) {
 	return s, nil
 }
 
+func (s *fakeSource) Done(context.Context, Table) error { return nil }
+
 func (s *fakeSource) About() About {
 	return About{GTIDs: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1-9"), UUID: "u", Version: "9.7.4", At: time.Unix(1, 0),
 		Stall: 20 * time.Millisecond, Warnings: []string{"a warning"}}

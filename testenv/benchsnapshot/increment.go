@@ -134,8 +134,9 @@ type logged struct {
 	bytes int64
 }
 
-func (l *logged) Since(ctx context.Context, from, upto topology.GTIDSet, schema snapshot.Schema, limit int64) (snapshot.Changed, error) {
-	changed, err := l.Changes.Since(ctx, from, upto, schema, limit)
+func (l *logged) Since(ctx context.Context, from, upto topology.GTIDSet, schema snapshot.Schema,
+	memory snapshot.Memory) (snapshot.Changed, error) {
+	changed, err := l.Changes.Since(ctx, from, upto, schema, memory)
 	l.bytes += changed.ReadBytes
 	return changed, err
 }

@@ -2,6 +2,7 @@ package changes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -25,7 +26,8 @@ type Reader struct {
 func NewReader(config mysql.Config) *Reader { return &Reader{config: config} }
 
 // Since implements snapshot.Changes.
-func (r *Reader) Since(ctx context.Context, from, upto topology.GTIDSet, schema snapshot.Schema, limit int64) (snapshot.Changed, error) {
+func (r *Reader) Since(ctx context.Context, from, upto topology.GTIDSet, schema snapshot.Schema,
+	memory snapshot.Memory) (snapshot.Changed, error) {
 	wanted := upto.Minus(from)
 	if missing := from.Minus(upto); !missing.Empty() {
 		return snapshot.Changed{Whole: fmt.Sprintf("the server lacks transactions that the earlier snapshot has: %s", missing)}, nil
@@ -37,7 +39,7 @@ func (r *Reader) Since(ctx context.Context, from, upto topology.GTIDSet, schema 
 	if err != nil {
 		return snapshot.Changed{}, err
 	}
-	g := newGatherer(wanted, schema, limit)
+	g := newGatherer(wanted, schema, memory)
 	g.unlogged = native
 	err = r.config.ReadBinlog(ctx, from, g.event, func() (bool, error) { return false, nil })
 	switch {
@@ -58,7 +60,8 @@ type gatherer struct {
 	wanted, found topology.GTIDSet
 	schema        snapshot.Schema
 	tables        map[snapshot.TableID]*snapshot.Table
-	limit         int64
+	memory        snapshot.Memory
+	cascades      *cascades
 	changed       snapshot.Changed
 	parser        *replication.BinlogParser
 
@@ -66,13 +69,13 @@ type gatherer struct {
 	keep     bool // the present transaction is wanted
 	layouts  map[uint64]*layout
 	unlogged bool     // some server enforces foreign keys without logging what that changes
-	cascaded bool     // and rows were updated or deleted
 	pending  [][]byte // the images of rows events that are not yet taken
 	unshed   int64    // bytes of rows since memory was looked at
 }
 
-func newGatherer(wanted topology.GTIDSet, schema snapshot.Schema, limit int64) *gatherer {
-	g := &gatherer{wanted: wanted, schema: schema, limit: limit, tables: map[snapshot.TableID]*snapshot.Table{}, layouts: map[uint64]*layout{}}
+func newGatherer(wanted topology.GTIDSet, schema snapshot.Schema, memory snapshot.Memory) *gatherer {
+	g := &gatherer{wanted: wanted, schema: schema, memory: memory, cascades: newCascades(schema.Tables),
+		tables: map[snapshot.TableID]*snapshot.Table{}, layouts: map[uint64]*layout{}}
 	for i := range g.schema.Tables {
 		t := &g.schema.Tables[i]
 		g.tables[t.ID()] = t
@@ -106,6 +109,9 @@ func (g *gatherer) event(raw []byte) (more bool, err error) {
 		g.keep = g.wanted.Contains(step.GTID) && !g.found.Contains(step.GTID)
 		if g.keep {
 			g.found = g.found.Union(step.GTID)
+			if step.Committed.After(g.changed.Latest) {
+				g.changed.Latest = step.Committed
+			}
 			g.unlogged = g.unlogged || step.oldestVersion < cascadesLogged
 		}
 		clear(g.layouts)
@@ -140,12 +146,13 @@ func (g *gatherer) take(e *replication.BinlogEvent) error {
 		images := g.pending[0]
 		g.pending = g.pending[1:]
 		if e.Header.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT {
+			g.cascades.noteUnknownUpdate(idOf(event.Table))
 			g.changed.For(idOf(event.Table)).ReadWhole("the binary log has parts of JSON documents (binlog_row_value_options='' helps)")
 			return nil
 		}
 		return g.rows(event, images)
 	case *replication.QueryEvent:
-		g.statement(string(event.Query))
+		g.statement(string(event.Query), string(event.Schema))
 	case *replication.BeginLoadQueryEvent, *replication.ExecuteLoadQueryEvent, *replication.IntVarEvent:
 		g.changed.Whole = "the binary log has statements instead of rows (binlog_format=ROW helps)"
 	}
@@ -160,12 +167,17 @@ func (g *gatherer) take(e *replication.BinlogEvent) error {
 	return nil
 }
 
-func (g *gatherer) statement(statement string) {
+func (g *gatherer) statement(statement, database string) {
 	trimmed := strings.ToUpper(strings.TrimSpace(statement))
 	if strings.HasPrefix(trimmed, "XA COMMIT") || strings.HasPrefix(trimmed, "XA ROLLBACK") || strings.HasPrefix(trimmed, "XA START") {
 		// What was prepared before the earlier snapshot is not in this log.
 		g.changed.Whole = "the binary log has distributed transactions (XA)"
 		return
+	}
+	if strings.HasPrefix(trimmed, "ROLLBACK") { // it is logged, after the rows that it undoes, if other engines took part
+		for _, l := range g.layouts {
+			g.changed.For(l.table.ID()).ReadWhole("the binary log has rows of it that were rolled back")
+		}
 	}
 	r := reachOf(statement)
 	switch r {
@@ -176,7 +188,8 @@ func (g *gatherer) statement(statement string) {
 		return
 	}
 	clear(g.layouts)
-	for _, id := range tablesOf(statement, r, &g.schema) {
+	for _, id := range tablesOf(statement, database, r, &g.schema) {
+		g.cascades.redefined[folded(id)] = true
 		g.changed.For(id).ReadWhole("it may have been changed by " + head(statement))
 	}
 }
@@ -192,54 +205,66 @@ func idOf(m *replication.TableMapEvent) snapshot.TableID {
 }
 
 // rows notes the rows of an event.
-func (g *gatherer) rows(e *replication.RowsEvent, images []byte) (err error) {
+func (g *gatherer) rows(e *replication.RowsEvent, images []byte) error {
 	id := idOf(e.Table)
+	isUpdate := e.Type() == replication.EnumRowsEventTypeUpdate
+	if e.Type() == replication.EnumRowsEventTypeDelete {
+		g.cascades.noteDelete(id)
+	}
+	g.cascades.possible = g.cascades.possible || isUpdate
 	table, known := g.tables[id]
-	isInsert := e.Type() == replication.EnumRowsEventTypeInsert
-	if !isInsert {
-		g.cascaded = true
+	decoded := false
+	if watched := isUpdate && g.cascades.watches(id); known && (watched || g.changed.For(id).Whole == "") {
+		if err := g.decode(table, e, images, watched); err != nil {
+			g.changed.For(id).ReadWhole(err.Error())
+		} else {
+			decoded = true
+		}
 	}
-	if !known {
-		return nil // a system table, or one that was dropped meanwhile
+	if isUpdate && !decoded { // also of a system table, or one that was dropped meanwhile
+		g.cascades.noteUnknownUpdate(id)
 	}
-	t := g.changed.For(id)
-	if t.Whole != "" {
+	if g.unshed += int64(len(images)); g.unshed <= g.memory.Limit/256 { // small rows take far more memory than their images
 		return nil
 	}
+	g.unshed = 0
+	return g.changed.LimitMemory(g.memory)
+}
+
+// decode notes each row of an event. watched says that the cascades need the updated columns. The error says why the log
+// cannot tell what became of the rows.
+func (g *gatherer) decode(table *snapshot.Table, e *replication.RowsEvent, images []byte, watched bool) (err error) {
 	l, known := g.layouts[e.TableID]
 	if !known {
 		if l, err = newLayout(*table, e.Table); err != nil {
-			t.ReadWhole(err.Error())
-			return nil
+			return err
 		}
 		g.layouts[e.TableID] = l
 	}
+	t := g.changed.For(table.ID())
 	for rest := images; len(rest) > 0; {
-		var first, second []byte
-		if first, rest, err = l.next(nil, rest, e.ColumnBitmap1); err == nil && e.Type() == replication.EnumRowsEventTypeUpdate {
-			second, rest, err = l.next(nil, rest, e.ColumnBitmap2)
-		}
-		if err != nil {
-			t.ReadWhole(err.Error())
-			return nil
-		}
+		var before, after []byte
 		switch e.Type() {
 		case replication.EnumRowsEventTypeInsert:
-			err = t.Note(table, nil, first)
+			after, rest, err = l.next(nil, rest, e.ColumnBitmap1)
 		case replication.EnumRowsEventTypeDelete:
-			err = t.Note(table, first, nil)
+			before, rest, err = l.next(nil, rest, e.ColumnBitmap1)
 		case replication.EnumRowsEventTypeUpdate:
-			err = t.Note(table, first, second)
+			if before, rest, err = l.next(nil, rest, e.ColumnBitmap1); err == nil {
+				after, rest, err = l.next(nil, rest, e.ColumnBitmap2)
+			}
 		default:
-			t.ReadWhole("the binary log has rows of an unknown kind")
+			err = errors.New("the binary log has rows of an unknown kind")
+		}
+		if err == nil && watched {
+			err = g.cascades.noteUpdate(table, before, after)
+		}
+		if err == nil {
+			err = t.Note(table, before, after)
 		}
 		if err != nil {
 			return err
 		}
-	}
-	if g.unshed += int64(len(images)); g.unshed > g.limit/16 {
-		g.changed.LimitMemory(g.tables, g.limit)
-		g.unshed = 0
 	}
 	return nil
 }
@@ -252,23 +277,10 @@ func (g *gatherer) result() snapshot.Changed {
 	if g.changed.Whole != "" {
 		return snapshot.Changed{Whole: g.changed.Whole, ReadBytes: g.changed.ReadBytes}
 	}
-	if g.unlogged && g.cascaded {
-		for i := range g.schema.Tables {
-			if t := &g.schema.Tables[i]; cascades(t.Create) {
-				g.changed.For(t.ID()).ReadWhole("its foreign keys may have changed rows, which servers before 9.6 do not log")
-			}
+	if g.unlogged {
+		for _, id := range g.cascades.reached(g.schema.Tables) {
+			g.changed.For(id).ReadWhole("its foreign keys may have changed rows, which servers before 9.6 do not log")
 		}
 	}
 	return g.changed
-}
-
-// cascades is whether a foreign key of the table changes its rows when others' change.
-func cascades(create string) bool {
-	for _, action := range []string{"ON DELETE CASCADE", "ON DELETE SET NULL", "ON UPDATE CASCADE", "ON UPDATE SET NULL",
-		"ON DELETE SET DEFAULT", "ON UPDATE SET DEFAULT"} {
-		if strings.Contains(create, action) {
-			return true
-		}
-	}
-	return false
 }

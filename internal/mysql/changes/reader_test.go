@@ -219,7 +219,7 @@ func compareRows(t *testing.T, setting string) {
 		change(150)
 		upto, after := executed(t, s), keyed(t, &table, rowsOf(t, s, table))
 		change(5) // which is not asked for
-		changed, err := reader.Since(t.Context(), from, upto, schema, 1<<30)
+		changed, err := reader.Since(t.Context(), from, upto, schema, ample)
 		require.NoError(t, err)
 		require.Empty(t, changed.Whole)
 		require.Len(t, changed.Tables, 1)
@@ -252,12 +252,15 @@ func compareRows(t *testing.T, setting string) {
 	}
 }
 
+// ample is more memory than any of these tests fills.
+var ample = snapshot.Memory{Limit: 1 << 30}
+
 // sinceDoing is what the reader says of statements.
 func sinceDoing(t *testing.T, s *testenv.Server, statements ...string) snapshot.Changed {
 	t.Helper()
 	from := executed(t, s)
 	exec(t, s, statements...)
-	changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), 1<<30)
+	changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), ample)
 	require.NoError(t, err)
 	return changed
 }
@@ -308,7 +311,7 @@ func TestWhatTheLogCannotTellIsReadWhole(t *testing.T) {
 			_, err = conn.ExecContext(t.Context(), statement)
 			require.NoError(t, err)
 		}
-		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), 1<<30)
+		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), ample)
 		require.NoError(t, err)
 		assert.Contains(t, changed.Whole, "UPDATE work.keyed SET")
 	})
@@ -327,7 +330,7 @@ func TestWhatTheLogCannotTellIsReadWhole(t *testing.T) {
 			require.NoError(t, err)
 			_, err = conn.ExecContext(t.Context(), "UPDATE work.keyed SET v = 77, j = JSON_SET(j, '$.a', 2) WHERE id = 1")
 			require.NoError(t, err)
-			changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), 1<<30)
+			changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), ample)
 			require.NoError(t, err)
 			require.NotNil(t, changed.Tables[keyedID], name)
 			assert.Contains(t, changed.Tables[keyedID].Whole, want)
@@ -346,7 +349,7 @@ func TestWhatTheLogCannotTellIsReadWhole(t *testing.T) {
 			_, err = conn.ExecContext(t.Context(), statement)
 			require.NoError(t, err)
 		}
-		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), 1<<30)
+		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), ample)
 		require.NoError(t, err)
 		assert.Contains(t, changed.Whole, "XA")
 	})
@@ -362,18 +365,37 @@ func TestWhatTheLogCannotTellIsReadWhole(t *testing.T) {
 			assert.Contains(t, child.Whole, "foreign keys", "nothing in the log names these rows")
 		}
 	})
-	t.Run("what does not fit is told by keys", func(t *testing.T) {
+	t.Run("what does not fit is handed over on the way", func(t *testing.T) {
 		from := executed(t, s)
 		exec(t, s, "INSERT INTO work.keyed WITH RECURSIVE n AS (SELECT 100 AS i UNION ALL SELECT i + 1 FROM n WHERE i < 600) SELECT i, i, "+
 			"JSON_ARRAY(REPEAT('x', 500)) FROM n")
-		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), 150_000)
+		rows := 0
+		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), snapshot.Memory{Limit: 50_000,
+			Settle: func(id snapshot.TableID, c *snapshot.TableChanges) error {
+				assert.Equal(t, keyedID, id)
+				assert.Less(t, c.Bytes, int64(100_000))
+				rows += len(c.Rows)
+				return nil
+			}})
 		require.NoError(t, err)
-		got := changed.Tables[keyedID]
-		assert.NotEmpty(t, got.KeysOnly)
-		assert.Len(t, got.Rows, 501)
-		changed, err = NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), 10_000)
+		assert.Empty(t, changed.Tables[keyedID].Whole)
+		assert.Less(t, len(changed.Tables[keyedID].Rows), 100)
+		assert.Equal(t, 501, rows+len(changed.Tables[keyedID].Rows))
+	})
+	t.Run("rows that were rolled back", func(t *testing.T) {
+		exec(t, s, "CREATE TABLE work.plain (v INT) ENGINE=MyISAM")
+		conn, err := s.DB().Conn(t.Context())
 		require.NoError(t, err)
-		assert.Contains(t, changed.Tables[keyedID].Whole, "too much")
+		defer conn.Close()
+		from := executed(t, s)
+		for _, statement := range []string{"BEGIN", "INSERT INTO work.other VALUES (20)", "SAVEPOINT s", "INSERT INTO work.other VALUES (21)",
+			"INSERT INTO work.plain VALUES (1)", "ROLLBACK TO s", "COMMIT"} {
+			_, err = conn.ExecContext(t.Context(), statement)
+			require.NoError(t, err)
+		}
+		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), ample)
+		require.NoError(t, err)
+		assert.Contains(t, changed.Tables[other].Whole, "rolled back")
 	})
 	t.Run("a JSON document that servers print in different ways", func(t *testing.T) {
 		changed := sinceDoing(t, s, "UPDATE work.keyed SET j = JSON_ARRAY(REPEAT(x'ab', 58)) WHERE id = 1")
@@ -383,10 +405,10 @@ func TestWhatTheLogCannotTellIsReadWhole(t *testing.T) {
 		from := executed(t, s)
 		exec(t, s, "INSERT INTO work.other VALUES (50)", "FLUSH BINARY LOGS", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY",
 			"INSERT INTO work.other VALUES (51)")
-		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), 1<<30)
+		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), ample)
 		require.NoError(t, err)
 		assert.Contains(t, changed.Whole, "no longer has")
-		changed, err = NewReader(configOf(s)).Since(t.Context(), executed(t, s), from, schemaOf(t, s), 1<<30)
+		changed, err = NewReader(configOf(s)).Since(t.Context(), executed(t, s), from, schemaOf(t, s), ample)
 		require.NoError(t, err)
 		assert.Contains(t, changed.Whole, "lacks transactions")
 	})

@@ -89,13 +89,14 @@ func withoutComments(statement string) string {
 	}
 }
 
-// tablesOf are the tables of the schema that the statement may reach: it errs on
+// tablesOf are the tables of the schema that the statement may reach; database is its default one. It errs on
 // the side of too many, by looking for their names anywhere in it.
-func tablesOf(statement string, r reach, schema *snapshot.Schema) (ids []snapshot.TableID) {
+func tablesOf(statement, database string, r reach, schema *snapshot.Schema) (ids []snapshot.TableID) {
 	text := strings.ToLower(statement)
 	for i := range schema.Tables {
 		t := &schema.Tables[i]
-		if r == anything || r == named && mentions(text, t.Name) || r == databases && mentions(text, t.Database) {
+		if r == named && mentions(text, t.Name) && (strings.EqualFold(t.Database, database) || mentions(text, t.Database)) ||
+			r == databases && mentions(text, t.Database) {
 			ids = append(ids, t.ID())
 		}
 	}
@@ -110,6 +111,22 @@ func mentions(text, name string) bool {
 	if strings.IndexFunc(name, foreign) >= 0 {
 		return strings.IndexFunc(text, foreign) >= 0
 	}
-	return strings.Contains(text, name) || strings.Contains(text, strings.ReplaceAll(name, "`", "``")) ||
-		strings.Contains(text, strings.ReplaceAll(name, `"`, `""`))
+	return hasWord(text, name) || hasWord(text, strings.ReplaceAll(name, "`", "``")) || hasWord(text, strings.ReplaceAll(name, `"`, `""`))
+}
+
+// hasWord is whether a name is in a lower-case text, other than within a longer name. Digits may precede it: those of /*!80000.
+func hasWord(text, name string) bool {
+	const letters = "abcdefghijklmnopqrstuvwxyz_"
+	for from := 0; ; from++ {
+		at := strings.Index(text[from:], name)
+		if at < 0 {
+			return false
+		}
+		from += at
+		end := from + len(name)
+		if (from == 0 || !strings.Contains(letters, text[from-1:from])) &&
+			(end == len(text) || !strings.Contains(letters+"0123456789", text[end:end+1])) {
+			return true
+		}
+	}
 }

@@ -25,7 +25,7 @@ func TestEventsThatMayBeIgnoredEndNothing(t *testing.T) {
 	step, err = s.event(raw)
 	require.NoError(t, err)
 	assert.Zero(t, step)
-	more, err := newGatherer(topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:1"), snapshot.Schema{}, 1<<20).event(raw)
+	more, err := newGatherer(topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:1"), snapshot.Schema{}, ample).event(raw)
 	require.NoError(t, err)
 	assert.True(t, more)
 }

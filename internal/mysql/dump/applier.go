@@ -4,98 +4,170 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
 const (
 	// stopWithin bounds the wait for the transaction that is being applied.
 	stopWithin = 10 * time.Second
-	// startWithin bounds the wait for an applier that was ordered to stop and had not
-	// yet done so when it was given up on: it can be started only after that.
+	// longTransaction is the age from which a transaction is waited for before the applier is told to stop. STOP REPLICA may
+	// roll it back, and the applier would then begin it anew for each try.
+	longTransaction = time.Second
+	// pauseFor is how long the server keeps an applier stopped for a client that does not go on.
+	pauseFor = 10 * time.Second
+	// startWithin bounds the wait for START REPLICA.
 	startWithin = time.Minute
 )
 
-// appliers are the channels whose applier was stopped here, and is started again.
-type appliers struct {
-	cfg     func(ctx context.Context) (*session, error) // a session of its own
-	stopped []string
-	since   time.Time // when the first was stopped
+// awaitLongTransaction waits until the appliers are in no long transaction. If one long transaction follows the other, it
+// returns after the given time. It fails if a single one lasts that long.
+func awaitLongTransaction(ctx context.Context, cfg mysql.Config, s *session, within time.Duration) error {
+	for began := time.Now(); ; {
+		rows, err := s.rows(ctx, applyingSQL)
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		micros, _ := strconv.ParseInt(rows[0][1], 10, 64) // NULL while it begins
+		age, waited := time.Duration(micros)*time.Microsecond, time.Since(began) >= within
+		switch {
+		case age < longTransaction, waited && age < within:
+			return nil
+		case waited:
+			return fmt.Errorf("the applier of %s has been in transaction %s for %s, and was left running; SHOW PROCESSLIST there shows what "+
+				"it does: %w", cfg.Addr, rows[0][0], age.Round(time.Second), ErrNotNow)
+		}
+		if !retry.Sleep(ctx, 50*time.Millisecond) {
+			return context.Cause(ctx)
+		}
+	}
 }
 
-// stop stops every applier that runs.
-func (a *appliers) stop(ctx context.Context, s *session) error {
+// pause is a short stop of a server's appliers. The server gets STOP REPLICA and START REPLICA in one request, with a wait for a
+// named lock between them. So it starts the applier by itself when the holder of that lock is killed, frozen or cut off.
+type pause struct {
+	cfg      mysql.Config
+	gate     *session // holds the named locks
+	channels []*pausedChannel
+	since    time.Time
+}
+
+// pausedChannel is the request for one channel.
+type pausedChannel struct {
+	name    string
+	session *session
+	stopped chan struct{} // closed when the applier has stopped
+	ended   chan struct{} // closed when the request has ended, with err
+	err     error
+}
+
+// begin stops every applier that runs. The caller calls end, whatever begin returns.
+func (p *pause) begin(ctx context.Context, s *session) error {
 	running, err := s.rows(ctx, appliersSQL)
 	if err != nil {
 		return fmt.Errorf("state of the appliers: %w", err)
 	}
-	a.since = time.Now()
-	for _, row := range running {
-		// Noted before the order, which takes effect at some time even if its answer is lost.
-		a.stopped = append(a.stopped, row[0])
-		bounded, cancel := context.WithTimeoutCause(ctx, stopWithin,
-			fmt.Errorf("the applier did not finish its transaction within %s: %w", stopWithin, ErrNotNow))
-		err := s.exec(bounded, fmt.Sprintf(stopApplierSQL, sqltext.String(row[0])))
-		cancel()
-		if err != nil {
+	if len(running) == 0 {
+		return nil
+	}
+	if p.gate, err = connect(ctx, p.cfg); err != nil {
+		return err
+	}
+	for i, row := range running {
+		lock := sqltext.String(fmt.Sprintf("failoverd.pause.%d.%d", p.gate.conn.GetConnectionID(), i))
+		if err := p.gate.exec(ctx, fmt.Sprintf(lockSQL, lock)); err != nil {
+			return err
+		}
+		if err := p.stop(ctx, row[0], lock); err != nil {
 			return lockFailed("stop the applier", err)
 		}
 	}
 	return nil
 }
 
-// start starts what stop has stopped, and says for how long it stood still. It goes on
-// after its caller was called off: a dump slave must not be left without its applier.
-func (a *appliers) start(ctx context.Context, s *session) (time.Duration, error) {
-	if len(a.stopped) == 0 {
+func (p *pause) stop(ctx context.Context, channel, lock string) error {
+	s, err := connect(ctx, p.cfg, gomysql.CLIENT_MULTI_STATEMENTS, gomysql.CLIENT_MULTI_RESULTS)
+	if err != nil {
+		return err
+	}
+	if len(p.channels) == 0 {
+		p.since = time.Now()
+	}
+	c := &pausedChannel{name: channel, session: s, stopped: make(chan struct{}), ended: make(chan struct{})}
+	p.channels = append(p.channels, c)
+	go c.run(fmt.Sprintf(pauseSQL, sqltext.String(channel), lock, int(pauseFor.Seconds())))
+	select {
+	case <-c.stopped:
+		return nil
+	case <-c.ended:
+		return c.err
+	case <-time.After(stopWithin):
+		return fmt.Errorf("the applier of %s did not finish its transaction within %s, and goes on by itself: %w", p.cfg.Addr, stopWithin,
+			ErrNotNow)
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// run sends the request and reads its answers. It returns when the session is closed, at the latest.
+func (c *pausedChannel) run(request string) {
+	defer close(c.ended)
+	answers := 0
+	_, err := c.session.conn.ExecuteMultiple(request, func(_ *gomysql.Result, err error) {
+		if answers++; answers == 1 && err == nil {
+			close(c.stopped)
+		}
+		c.err = plain(err)
+	})
+	c.err = errors.Join(c.err, err)
+}
+
+// end lets the appliers go on, and says for how long they stood still. It goes on after its caller was called off.
+func (p *pause) end(ctx context.Context) (time.Duration, error) {
+	if p.gate != nil {
+		p.gate.close()
+	}
+	if len(p.channels) == 0 {
 		return 0, nil
 	}
 	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), startWithin, errors.New("it did not start in time"))
 	defer cancel()
 	var errs []error
-	for _, channel := range a.stopped {
-		if err := a.startOne(ctx, s, channel); err != nil {
-			errs = append(errs, fmt.Errorf("the applier of channel %q was stopped for a snapshot and could not be started again: %w", channel, err))
+	for _, c := range p.channels {
+		if err := c.awaitStart(ctx, p.cfg); err != nil {
+			errs = append(errs, fmt.Errorf("the applier of channel %q of %s was stopped for a snapshot and could not be started again; run "+
+				"START REPLICA there: %w", c.name, p.cfg.Addr, err))
 		}
+		c.session.close()
 	}
-	a.stopped = nil
-	return time.Since(a.since), errors.Join(errs...)
+	return time.Since(p.since), errors.Join(errs...)
 }
 
-// startOne starts a channel. Where the given session has failed, a new one asks until
-// the applier has stopped and was started after that.
-func (a *appliers) startOne(ctx context.Context, s *session, channel string) error {
-	order := fmt.Sprintf(startApplierSQL, sqltext.String(channel))
-	err := s.exec(ctx, order)
-	if err == nil {
+// awaitStart waits for the end of the request. If somebody killed it, a new session starts the applier.
+func (c *pausedChannel) awaitStart(ctx context.Context, cfg mysql.Config) error {
+	select {
+	case <-c.stopped:
+	default:
+		return nil // it was refused, or the server is still at it and needs no client for the rest
+	}
+	select {
+	case <-c.ended:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if c.err == nil {
 		return nil
 	}
-	for poll := 10 * time.Millisecond; ; poll = min(2*poll, time.Second) {
-		if err = a.restart(ctx, channel, order); err == nil {
-			return nil
-		}
-		if !retry.Sleep(ctx, poll) {
-			return errors.Join(err, context.Cause(ctx))
-		}
-	}
-}
-
-var errStillRuns = errors.New("it has not stopped yet")
-
-func (a *appliers) restart(ctx context.Context, channel, order string) error {
-	s, err := a.cfg(ctx)
+	s, err := connect(ctx, cfg)
 	if err != nil {
 		return err
 	}
 	defer s.close()
-	state, err := s.row(ctx, fmt.Sprintf(applierSQL, sqltext.String(channel)))
-	if err != nil {
-		return err
-	}
-	if state[0] == "ON" {
-		return errStillRuns
-	}
-	return s.exec(ctx, order)
+	return s.exec(ctx, fmt.Sprintf(startApplierSQL, sqltext.String(c.name)))
 }

@@ -6,11 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -21,110 +17,126 @@ var versioned = []string{"InnoDB", "ndbcluster"}
 // elsewhere are the engines that store no rows, or show those of another table or another server.
 var elsewhere = []string{"BLACKHOLE", "MRG_MYISAM", "FEDERATED"}
 
-// heldTables are tables of engines without views of older data (MyISAM, ARCHIVE, CSV,
-// MEMORY). A read lock keeps them as they were at the point, which holds the applier up
-// if it writes to one; so they are read first, and let go when the last was.
-type heldTables struct {
-	session *session // nil without such tables
-	tables  []snapshot.TableID
-
-	mu   sync.Mutex
-	left map[snapshot.TableID]bool
+// isUnversioned says whether only a read lock keeps a table's rows as they are: MyISAM, ARCHIVE, CSV, MEMORY.
+func isUnversioned(t snapshot.Table) bool {
+	return !slices.Contains(versioned, t.Engine) && !slices.Contains(elsewhere, t.Engine)
 }
 
-func readUnversioned(ctx context.Context, s *session) (*heldTables, error) {
-	rows, err := s.rows(ctx, tablesSQL)
-	if err != nil {
-		return nil, err
-	}
-	h := &heldTables{left: map[snapshot.TableID]bool{}}
-	for _, row := range rows {
-		if !slices.Contains(versioned, row[2]) && !slices.Contains(elsewhere, row[2]) {
-			id := snapshot.TableID{Database: row[0], Name: row[1]}
-			h.tables = append(h.tables, id)
-			h.left[id] = true
-		}
-	}
-	return h, nil
+// tableLocks are locks of one kind on many tables. A session cannot release one of its locks and keep the others. So there
+// are two sessions: the spare one takes the locks that are to stay, and then the holder releases all of its own.
+type tableLocks struct {
+	holder, spare *session // nil if no table needs such a lock
+	take          func(context.Context, *session, []snapshot.Table) error
+	releaseSQL    string
+	tables        map[snapshot.TableID]snapshot.Table
 }
 
-func (h *heldTables) lock(ctx context.Context, cfg mysql.Config) error {
-	if len(h.tables) == 0 {
+// lock takes the first locks.
+func (l *tableLocks) lock(ctx context.Context, tables []snapshot.Table) error {
+	l.note(tables)
+	return l.take(ctx, l.holder, tables)
+}
+
+func (l *tableLocks) note(tables []snapshot.Table) {
+	l.tables = make(map[snapshot.TableID]snapshot.Table, len(tables))
+	for _, t := range tables {
+		l.tables[t.ID()] = t
+	}
+}
+
+func (l *tableLocks) has(id snapshot.TableID) bool {
+	_, has := l.tables[id]
+	return has
+}
+
+// keepOnly releases the locks of all other tables. Its success also proves that the holder was not killed since it took its
+// locks. After errBlocked the locks are as they were.
+func (l *tableLocks) keepOnly(ctx context.Context, keep func(snapshot.Table) bool) error {
+	if len(l.tables) == 0 {
 		return nil
 	}
+	var kept []snapshot.Table
+	for _, t := range l.tables {
+		if keep(t) {
+			kept = append(kept, t)
+		}
+	}
+	if err := l.take(ctx, l.spare, kept); number(err) == errDeadlock {
+		return err // its view is gone
+	} else if err != nil {
+		if released := l.spare.exec(ctx, l.releaseSQL); released != nil {
+			return released
+		}
+		return err
+	}
+	if err := l.holder.exec(ctx, l.releaseSQL); err != nil {
+		return fmt.Errorf("the session that locked the tables is lost: %w", err)
+	}
+	l.holder, l.spare = l.spare, l.holder
+	l.note(kept)
+	return nil
+}
+
+// lockUnversioned locks the rows of the tables that need it. It is called while no definition can change.
+func (p *point) lockUnversioned(ctx context.Context, tables []snapshot.Table) error {
 	bounded, cancel := context.WithTimeoutCause(ctx, lockFor, fmt.Errorf("lock tables that are not InnoDB: %w", errBlocked))
 	defer cancel()
-	var parts []string
-	for _, id := range h.tables {
-		parts = append(parts, name(id)+" READ")
-	}
-	if err := h.session.exec(bounded, "LOCK TABLES "+strings.Join(parts, ", ")); err != nil {
-		return errors.Join(lockFailed("lock tables that are not InnoDB", err), endSession(ctx, cfg, h.session))
+	if err := p.rowLocks.lock(bounded, tables); err != nil {
+		return errors.Join(err, endSession(ctx, p.cfg, p.rowLocks.holder))
 	}
 	return nil
 }
 
-// done notes that a table was read, and lets all of them go after the last.
-func (h *heldTables) done(ctx context.Context, id snapshot.TableID) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if !h.left[id] {
-		return nil
+// listUnversioned returns the tables whose rows must be locked, and connects the sessions for that.
+func (p *point) listUnversioned(ctx context.Context) ([]snapshot.Table, error) {
+	tables, err := listTables(ctx, p.control)
+	tables = slices.DeleteFunc(tables, func(t snapshot.Table) bool { return !isUnversioned(t) })
+	if err != nil || len(tables) == 0 {
+		return nil, err
 	}
-	delete(h.left, id)
-	if len(h.left) > 0 {
-		return nil
-	}
-	return h.session.exec(ctx, unlockReadSQL)
+	return tables, connectAll(ctx, p.cfg, &p.rowLocks.holder, &p.rowLocks.spare)
 }
 
-// holds says whether the table's rows cannot change, for one reason or another.
-func (h *heldTables) holds(t snapshot.Table) bool {
-	return slices.Contains(versioned, t.Engine) || slices.Contains(elsewhere, t.Engine) || slices.Contains(h.tables, t.ID())
-}
-
-func (h *heldTables) warnings() []string {
-	if len(h.tables) == 0 {
+// lockRows keeps writers out of tables until UNLOCK TABLES.
+func lockRows(ctx context.Context, s *session, tables []snapshot.Table) error {
+	if len(tables) == 0 {
 		return nil
 	}
-	var names []string
-	for _, id := range h.tables {
-		names = append(names, id.String())
+	var parts []string
+	for _, t := range tables {
+		parts = append(parts, name(t.ID())+" READ")
 	}
-	slices.Sort(names)
-	return []string{fmt.Sprintf("%d tables are not InnoDB (%s): the applier had to wait for each that it writes to until all of them "+
-		"were read", len(names), strings.Join(names, ", "))}
+	if err := s.exec(ctx, "LOCK TABLES "+strings.Join(parts, ", ")); err != nil {
+		return lockFailed("lock tables that are not InnoDB", err)
+	}
+	return nil
 }
 
 // perLock is how many tables one statement holds; a join has at most 61.
 const perLock = 50
 
-// holdDefinitions makes every session hold the definition of every table until its
-// transaction ends. It is called while no definition can change, so none of them waits
-// for a change that waits for another.
-func holdDefinitions(ctx context.Context, sessions []*session, tables []snapshot.Table) error {
-	all, ctx := errgroup.WithContext(ctx)
-	for _, s := range sessions {
-		all.Go(func() error {
-			for some := range slices.Chunk(tables, perLock) {
-				if hold(ctx, s, some) == nil {
-					continue
-				}
-				for _, t := range some { // which of them is it?
-					if err := hold(ctx, s, []snapshot.Table{t}); err != nil {
-						return lockFailed("hold the definition of "+t.ID().String(), err)
-					}
-				}
+// lockDefinitions keeps DDL out of tables until the session returns to its savepoint.
+func lockDefinitions(ctx context.Context, s *session, tables []snapshot.Table) error {
+	for some := range slices.Chunk(tables, perLock) {
+		err := hold(ctx, s, some...)
+		if err == nil {
+			continue
+		}
+		if number(err) == errLockWait || number(err) == errDeadlock {
+			return lockFailed("hold the definitions of tables", err)
+		}
+		for _, t := range some { // which of them is it?
+			if err := hold(ctx, s, t); err != nil {
+				return lockFailed("hold the definition of "+t.ID().String(), err)
 			}
-			return nil
-		})
+		}
 	}
-	return all.Wait()
+	return nil
 }
 
 // hold opens tables without reading them: metadata locks last until the end of the
-// transaction (MySQL manual, "Metadata Locking").
-func hold(ctx context.Context, s *session, tables []snapshot.Table) error {
+// transaction, or the return to a savepoint (MySQL manual, "Metadata Locking").
+func hold(ctx context.Context, s *session, tables ...snapshot.Table) error {
 	names := make([]string, len(tables))
 	for i, t := range tables {
 		names[i] = name(t.ID())

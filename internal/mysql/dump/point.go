@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,14 +18,18 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// point is a server at one set of transactions. Each of its sessions has a view of the
-// data as of then, and holds every table's definition: a change of one waits until the
-// point is closed, so that no row is read by other columns than those of the schema.
-// All of them hold all: a change that waits for one would keep the others out.
+// point is a server at one set of transactions. Each of its reading sessions has a view of the data as of then. One session
+// holds the definition of every table that is still to be read, so that no row is read by other columns than those of the
+// schema. Nobody waits for these locks for long: see yielder.
 type point struct {
-	about  snapshot.About
+	server *Server
+	cfg    mysql.Config
+	closed bool // the server takes no writes but its applier's
 	schema snapshot.Schema
 	sizes  map[snapshot.TableID]int64
+
+	mu    sync.Mutex // for about, once the point is open
+	about snapshot.About
 
 	// control stops, locks and asks. It has no view and holds no definition: after UNLOCK
 	// INSTANCE a session held none any more (seen with MySQL 9.7.4).
@@ -32,12 +37,16 @@ type point struct {
 	seeker  *session // for Ranges, one caller at a time
 	seeking sync.Mutex
 	workers []*session
-	// held keeps tables still that have no views of older data.
-	held *heldTables
-	// gaveWay is why the point was given up, at a server that takes writes.
-	gaveWay  atomic.Pointer[error]
-	watching sync.WaitGroup
-	unwatch  context.CancelFunc // nil when nothing waits for it
+	// definitionLocks keep DDL out, and their sessions have views. rowLocks keep writers out of tables without views.
+	definitionLocks, rowLocks tableLocks
+
+	tables *heldTables
+	spool  spool
+	// allDone is closed when the snapshot needs no table any more, released when the yielder has ended.
+	allDone, released chan struct{}
+	unwatch           context.CancelFunc // ends the yielder; nil before it runs
+	// gaveWay is why the point was given up.
+	gaveWay atomic.Pointer[error]
 }
 
 const (
@@ -51,9 +60,9 @@ const (
 	between = 200 * time.Millisecond
 )
 
-func openPoint(ctx context.Context, cfg mysql.Config, workers int) (*point, error) {
+func openPoint(ctx context.Context, server *Server, workers int) (*point, error) {
 	for try := 1; ; try++ {
-		p, err := tryPoint(ctx, cfg, workers, try)
+		p, err := tryPoint(ctx, server, workers, try)
 		if err == nil || try == attempts {
 			return p, err
 		}
@@ -61,7 +70,7 @@ func openPoint(ctx context.Context, cfg mysql.Config, workers int) (*point, erro
 		switch {
 		case errors.Is(err, errBlocked):
 			rest = between << try
-		case !errors.Is(err, errMoved):
+		case !errors.Is(err, errMoved) && number(err) != errDeadlock:
 			return p, err
 		}
 		if !retry.Sleep(ctx, rest) {
@@ -75,8 +84,11 @@ var errMoved = fmt.Errorf("transactions came in between: %w", ErrNotNow)
 
 // tryPoint tries once. On the last try what is prepared and not committed is left out
 // with a warning.
-func tryPoint(ctx context.Context, cfg mysql.Config, workers, try int) (_ *point, err error) {
-	p := &point{workers: make([]*session, workers)}
+func tryPoint(ctx context.Context, server *Server, workers, try int) (_ *point, err error) {
+	cfg := server.cfg
+	p := &point{server: server, cfg: cfg, workers: make([]*session, workers), allDone: make(chan struct{}), released: make(chan struct{}),
+		definitionLocks: tableLocks{take: lockDefinitions, releaseSQL: releaseSQL},
+		rowLocks:        tableLocks{take: lockRows, releaseSQL: unlockReadSQL}}
 	defer func() {
 		if err != nil {
 			p.Close()
@@ -86,13 +98,11 @@ func tryPoint(ctx context.Context, cfg mysql.Config, workers, try int) (_ *point
 		}
 	}()
 	// Whatever can be done before the applier stands still is.
-	all, allCtx := errgroup.WithContext(ctx)
-	all.Go(func() (err error) { p.control, err = connect(allCtx, cfg); return err })
-	all.Go(func() (err error) { p.seeker, err = connect(allCtx, cfg); return err })
+	sessions := []**session{&p.control, &p.seeker, &p.definitionLocks.holder, &p.definitionLocks.spare}
 	for i := range p.workers {
-		all.Go(func() (err error) { p.workers[i], err = connect(allCtx, cfg); return err })
+		sessions = append(sessions, &p.workers[i])
 	}
-	if err := all.Wait(); err != nil {
+	if err := connectAll(ctx, cfg, sessions...); err != nil {
 		return nil, err
 	}
 	about, err := p.control.row(ctx, aboutSQL)
@@ -103,20 +113,14 @@ func tryPoint(ctx context.Context, cfg mysql.Config, workers, try int) (_ *point
 	if about[2] != "ON" {
 		return nil, fmt.Errorf("server %s has gtid_mode %s: without GTIDs a snapshot's place in the history is not known", cfg.Addr, about[2])
 	}
+	p.closed = about[3] == "1"
 	if p.sizes, err = readSizes(ctx, p.control); err != nil {
+		return nil, lockFailed("look at the tables", err)
+	}
+	if err := awaitLongTransaction(ctx, cfg, p.control, server.stopWithin); err != nil {
 		return nil, err
 	}
-	p.held, err = readUnversioned(ctx, p.control)
-	if err != nil {
-		return nil, err
-	}
-	if len(p.held.tables) > 0 {
-		if p.held.session, err = connect(ctx, cfg); err != nil {
-			return nil, err
-		}
-	}
-	closed := about[3] == "1"
-	prepared, err := p.freeze(ctx, cfg, closed, try <= quietAttempts)
+	prepared, err := p.freeze(ctx, try <= quietAttempts)
 	if err != nil {
 		return nil, err
 	}
@@ -128,44 +132,58 @@ func tryPoint(ctx context.Context, cfg mysql.Config, workers, try int) (_ *point
 			"%d XA transactions were prepared and neither committed nor rolled back (%s): the snapshot lacks them, "+
 				"and counts their preparation as executed", len(prepared), strings.Join(prepared, ", ")))
 	}
+	for _, s := range p.viewers() {
+		if err := s.exec(ctx, savepointSQL); err != nil {
+			return nil, err
+		}
+	}
 	if err := p.readSchema(ctx); err != nil {
 		return nil, err
 	}
-	p.about.Warnings = append(p.about.Warnings, p.held.warnings()...)
-	if !closed {
-		watch, cancel := context.WithCancel(context.WithoutCancel(ctx))
-		p.unwatch = cancel
-		p.watching.Go(func() { p.yieldToChanges(watch, cfg) })
+	if err := p.control.exec(ctx, unlockInstanceSQL); err != nil {
+		return nil, err
 	}
+	p.tables = newHeldTables(p.schema.Tables)
+	watch, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	p.unwatch = cancel
+	go p.yieldToWaiters(watch)
 	return p, nil
 }
 
 // freeze opens the views of all sessions at one set of transactions. It leaves
 // definitions locked, and the applier as it was. Others may write to a server that is
 // not closed: it is locked for a moment, or, quietly, a moment without commits is found.
-func (p *point) freeze(ctx context.Context, cfg mysql.Config, closed, quietly bool) (prepared []string, err error) {
-	applier := &appliers{cfg: func(ctx context.Context) (*session, error) { return connect(ctx, cfg) }}
+func (p *point) freeze(ctx context.Context, quietly bool) (prepared []string, err error) {
+	appliers := &pause{cfg: p.cfg}
 	defer func() {
-		stall, startErr := applier.start(ctx, p.control)
+		stall, startErr := appliers.end(ctx)
 		err = errors.Join(err, startErr)
 		p.about.Stall = max(p.about.Stall, stall)
 	}()
-	if err := applier.stop(ctx, p.control); err != nil {
+	if err := appliers.begin(ctx, p.control); err != nil {
 		return nil, err
 	}
 	if err := p.control.exec(ctx, lockInstanceSQL); err != nil {
 		return nil, lockFailed("lock definitions", err)
 	}
-	if !closed && !quietly {
-		return p.lockWrites(ctx, cfg)
-	}
-	if err := p.held.lock(ctx, cfg); err != nil {
+	unversioned, err := p.listUnversioned(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if closed {
-		return p.openViews(ctx, false)
+	if !p.closed && !quietly {
+		return p.lockWrites(ctx, unversioned)
 	}
-	return p.findQuiet(ctx)
+	if err := p.lockUnversioned(ctx, unversioned); err != nil {
+		return nil, err
+	}
+	if !p.closed {
+		return p.findQuiet(ctx)
+	}
+	paused := len(appliers.channels) > 0
+	if prepared, err = p.openViews(ctx, paused); err != nil { // a pause may have ended by itself
+		return nil, err
+	}
+	return prepared, p.readStaleness(ctx, paused)
 }
 
 // openViews opens the views, and fails with errMoved if they may differ. idle asks for a
@@ -177,7 +195,7 @@ func (p *point) openViews(ctx context.Context, idle bool) (prepared []string, er
 		return nil, err
 	}
 	all, allCtx := errgroup.WithContext(ctx)
-	for _, s := range p.sessions() {
+	for _, s := range p.viewers() {
 		all.Go(func() error { return s.exec(allCtx, beginSQL) })
 	}
 	if err := all.Wait(); err != nil {
@@ -227,13 +245,22 @@ func (p *point) findQuiet(ctx context.Context) (prepared []string, err error) {
 	}
 }
 
-// sessions are those that have a view.
+// viewers are the sessions that have a view.
+func (p *point) viewers() []*session {
+	return append([]*session{p.seeker, p.definitionLocks.holder, p.definitionLocks.spare}, p.workers...)
+}
+
+// sessions are all that are connected.
 func (p *point) sessions() []*session {
-	return append([]*session{p.seeker}, p.workers...)
+	return slices.DeleteFunc(append(p.viewers(), p.control, p.rowLocks.holder, p.rowLocks.spare), func(s *session) bool { return s == nil })
 }
 
 // About implements snapshot.Point.
-func (p *point) About() snapshot.About { return p.about }
+func (p *point) About() snapshot.About {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.about
+}
 
 // Schema implements snapshot.Point.
 func (p *point) Schema(context.Context) (snapshot.Schema, error) { return p.schema, nil }
@@ -245,15 +272,11 @@ func (p *point) Estimate(t snapshot.Table) int64 { return p.sizes[t.ID()] }
 func (p *point) Close() error {
 	if p.unwatch != nil {
 		p.unwatch()
-		p.watching.Wait()
+		<-p.released
 	}
-	for _, s := range append(p.sessions(), p.control) {
-		if s != nil {
-			s.close()
-		}
+	for _, s := range p.sessions() {
+		s.close()
 	}
-	if p.held != nil && p.held.session != nil {
-		p.held.session.close()
-	}
+	p.spool.close()
 	return nil
 }

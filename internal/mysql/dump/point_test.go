@@ -84,8 +84,7 @@ func TestHorrorsAreTheSameTwice(t *testing.T) {
 	assert.Greater(t, once.Totals.Tables, 80)
 	assert.Greater(t, once.Totals.Rows, int64(3000))
 	assert.Equal(t, once.Totals.Bytes, once.Totals.ReadBytes)
-	require.Len(t, once.Warnings, 1)
-	assert.Contains(t, once.Warnings[0], "horrors.my_isam")
+	assert.Empty(t, once.Warnings)
 	assert.True(t, applierRuns(t, slave))
 }
 
@@ -265,38 +264,6 @@ func TestAPointIsOfItsTransactionsExactly(t *testing.T) {
 	assert.True(t, applierRuns(t, slave))
 }
 
-// TestDefinitionsHoldStill: a change of a table that comes while a point is open waits,
-// and no row is read by another definition.
-func TestDefinitionsHoldStill(t *testing.T) {
-	master, slave := servers(t)
-	require.NoError(t, master.Exec(t.Context(), "CREATE TABLE shop.altered_meanwhile (id INT PRIMARY KEY, v INT)"))
-	require.NoError(t, master.Exec(t.Context(), "INSERT INTO shop.altered_meanwhile VALUES (1, 1), (2, 2)"))
-	t.Cleanup(func() {
-		assert.NoError(t, master.Exec(context.Background(), "DROP TABLE IF EXISTS shop.altered_meanwhile"))
-	})
-	caughtUp(t, master, slave)
-	p, schema := open(t, slave, 2)
-	require.NoError(t, master.Exec(t.Context(), "ALTER TABLE shop.altered_meanwhile ADD COLUMN w INT FIRST"))
-	require.NoError(t, master.Exec(t.Context(), "INSERT INTO shop.altered_meanwhile VALUES (3, 3, 3)"))
-	require.Eventually(t, func() bool {
-		var waiting int
-		require.NoError(t, slave.DB().
-			QueryRow("SELECT COUNT(*) FROM performance_schema.threads WHERE PROCESSLIST_STATE = 'Waiting for table metadata lock'").Scan(&waiting))
-		return waiting > 0
-	}, soon, 10*time.Millisecond)
-	table := tableOf(t, schema, "shop", "altered_meanwhile")
-	ranges, err := p.Ranges(t.Context(), table, 2)
-	require.NoError(t, err)
-	assert.Equal(t, []snapshot.Range{{Upto: snapshot.RowKey{"1"}}, {After: snapshot.RowKey{"1"}}}, ranges)
-	for worker := range 2 { // nobody waits behind the one that waits
-		rows := 0
-		require.NoError(t, p.Read(t.Context(), worker, table, snapshot.Range{}, func([]byte) error { rows++; return nil }))
-		assert.Equal(t, 2, rows)
-	}
-	require.NoError(t, p.Close())
-	caughtUp(t, master, slave)
-}
-
 // TestTheApplierIsNeverLeftStopped, whatever goes wrong.
 func TestTheApplierIsNeverLeftStopped(t *testing.T) {
 	_, slave := servers(t)
@@ -415,8 +382,9 @@ func TestWhoChangesATableDoesNotWaitForASnapshot(t *testing.T) {
 	defer cancel()
 	require.NoError(t, master.Exec(waiting, "ALTER TABLE shop.changed ADD COLUMN v INT"))
 	err := p.Read(t.Context(), 0, tableOf(t, schema, "shop", "changed"), snapshot.Range{}, func([]byte) error { return nil })
-	require.ErrorIs(t, err, ErrNotNow)
-	assert.Contains(t, err.Error(), "which changes shop.changed")
+	if err != nil { // on a machine so busy that even an empty table takes too long
+		require.ErrorIs(t, err, snapshot.ErrGaveWay)
+	}
 }
 
 // holdLock runs a statement on a session that lasts until the returned function is called.

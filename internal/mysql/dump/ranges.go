@@ -24,10 +24,28 @@ func (p *point) Ranges(ctx context.Context, t snapshot.Table, n int) ([]snapshot
 	}
 	p.seeking.Lock()
 	defer p.seeking.Unlock()
+	var ranges []snapshot.Range
+	err := hold(ctx, p.seeker, t)
+	if number(err) == errLockWait || !p.tables.isHeld(t.ID()) { // somebody changes it, so its rows come from the spool
+		ranges, err = whole, nil
+	} else if err == nil {
+		ranges, err = p.cut(ctx, t, n)
+	}
+	if number(err) == errLockWait { // behind a FLUSH TABLES
+		ranges, err = whole, nil
+	}
+	if err == nil {
+		err = p.seeker.exec(ctx, releaseSQL)
+	}
+	return ranges, p.explain(err)
+}
+
+func (p *point) cut(ctx context.Context, t snapshot.Table, n int) ([]snapshot.Range, error) {
+	whole := []snapshot.Range{{}}
 	seek := func(where, order string) (snapshot.RowKey, error) {
 		rows, err := p.seeker.rows(ctx, selectKey(t, where, order))
 		if err != nil || len(rows) == 0 {
-			return nil, p.explain(err)
+			return nil, err
 		}
 		for i, value := range rows[0] { // ZEROFILL and YEAR come with zeros in front
 			number, ok := new(big.Int).SetString(value, 10)

@@ -1,7 +1,6 @@
 package dump
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,15 +8,6 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
-
-// Read implements snapshot.Point.
-func (p *point) Read(ctx context.Context, worker int, t snapshot.Table, r snapshot.Range, yield func(row []byte) error) error {
-	check := func(columns []column) error { return checkColumns(t, columns) }
-	if err := p.workers[worker].stream(ctx, selectRows(t, r), check, withTypes(t, yield)); err != nil {
-		return fmt.Errorf("read %s: %w", t.ID(), p.explain(err))
-	}
-	return p.held.done(ctx, t.ID())
-}
 
 // selectRows is the statement that reads a range. The key's own index is forced, for
 // reading rows in its order needs no sorting.

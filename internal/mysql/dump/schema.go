@@ -26,20 +26,15 @@ var settings = []string{
 }
 
 // readSchema reads everything but the rows. What no table's definition holds comes
-// first, while definitions are locked; that lock is let go as soon as it can be, for
-// the applier waits for it with whatever it has to define.
+// first, while definitions are locked; a server that takes writes is released then, for its
+// clients wait. At a replica the lock stays: a DROP DATABASE would deadlock with the rest.
 func (p *point) readSchema(ctx context.Context) error {
 	s := p.control
 	tables, err := listTables(ctx, s)
 	if err != nil {
 		return err
 	}
-	for _, t := range tables {
-		if !p.held.holds(t) {
-			return fmt.Errorf("table %s (%s) is new: %w", t.ID(), t.Engine, errMoved)
-		}
-	}
-	if err := holdDefinitions(ctx, p.sessions(), tables); err != nil {
+	if err := p.definitionLocks.lock(ctx, tables); err != nil {
 		return err
 	}
 	if p.schema.Settings, err = readSettings(ctx, s); err != nil {
@@ -54,8 +49,10 @@ func (p *point) readSchema(ctx context.Context) error {
 	if p.schema.Accounts, err = readAccounts(ctx, s); err != nil {
 		return err
 	}
-	if err := s.exec(ctx, unlockInstanceSQL); err != nil {
-		return err
+	if !p.closed {
+		if err := s.exec(ctx, unlockInstanceSQL); err != nil {
+			return err
+		}
 	}
 	if p.schema.Parts, err = readParts(ctx, s); err != nil {
 		return err
@@ -68,13 +65,13 @@ func (p *point) readSchema(ctx context.Context) error {
 		return err
 	}
 	p.about.Warnings = append(p.about.Warnings, own...)
-	tables, broken, err := leaveOutBroken(ctx, p.seeker, tables)
+	tables, broken, err := leaveOutBroken(ctx, p.definitionLocks.holder, tables)
 	if err != nil {
 		return err
 	}
 	p.about.Warnings = append(p.about.Warnings, broken...)
 	p.schema.Tables = tables
-	return describeTables(ctx, p.seeker, tables)
+	return describeTables(ctx, p.definitionLocks.holder, tables)
 }
 
 func readSettings(ctx context.Context, s *session) (map[string]string, error) {

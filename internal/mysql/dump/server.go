@@ -3,6 +3,8 @@ package dump
 import (
 	"context"
 	"errors"
+	"sync"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -10,13 +12,23 @@ import (
 
 // Server is a MySQL server that can be copied. It implements snapshot.Source and
 // keeps no connection of its own.
-type Server struct{ cfg mysql.Config }
+type Server struct {
+	cfg mysql.Config
+	// applierWaits and stopWithin are the constants of these names, but in tests.
+	applierWaits, stopWithin time.Duration
+
+	mu sync.Mutex
+	// yielded counts for each table the snapshots that gave way over it since the last complete one.
+	yielded map[snapshot.TableID]int
+}
 
 var _ snapshot.Source = (*Server)(nil)
 
 // New returns the server at cfg.Addr, which is logged in to with cfg.Account; that
 // one needs what Grants gives.
-func New(cfg mysql.Config) *Server { return &Server{cfg: cfg} }
+func New(cfg mysql.Config) *Server {
+	return &Server{cfg: cfg, applierWaits: applierWaits, stopWithin: stopWithin, yielded: map[snapshot.TableID]int{}}
+}
 
 // ErrNotNow says that the server cannot be copied at this moment, for a reason that
 // passes: a long transaction is being applied, or something holds a lock.
@@ -24,9 +36,27 @@ var ErrNotNow = errors.New("the server cannot be backed up now")
 
 // Open implements snapshot.Source.
 func (s *Server) Open(ctx context.Context, workers int) (snapshot.Point, error) {
-	p, err := openPoint(ctx, s.cfg, max(workers, 1))
+	p, err := openPoint(ctx, s, max(workers, 1))
 	if err != nil {
 		return nil, err
 	}
 	return p, nil
+}
+
+func (s *Server) yields(id snapshot.TableID) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.yielded[id]
+}
+
+func (s *Server) noteYield(id snapshot.TableID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.yielded[id]++
+}
+
+func (s *Server) forgetYields() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	clear(s.yielded)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/client"
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/failoverd/failoverd/internal/mysql"
 )
@@ -26,7 +27,7 @@ type session struct {
 const connectTimeout = 10 * time.Second
 
 // connect logs in and settles everything on which an answer could depend.
-func connect(ctx context.Context, cfg mysql.Config) (*session, error) {
+func connect(ctx context.Context, cfg mysql.Config, capabilities ...uint32) (*session, error) {
 	host, _, err := net.SplitHostPort(cfg.Addr)
 	if err != nil {
 		return nil, fmt.Errorf("server address %q is not host:port", cfg.Addr)
@@ -48,6 +49,11 @@ func connect(ctx context.Context, cfg mysql.Config) (*session, error) {
 		// What ends a result is then never taken for a row.
 		c.UnsetCapability(gomysql.CLIENT_DEPRECATE_EOF)
 		c.UnsetCapability(gomysql.CLIENT_QUERY_ATTRIBUTES)
+		for _, capability := range capabilities {
+			if err := c.SetCapability(capability); err != nil {
+				return err
+			}
+		}
 		if cfg.TLS != nil {
 			t := cfg.TLS.Clone()
 			t.ServerName = cmp.Or(t.ServerName, host)
@@ -71,6 +77,15 @@ func connect(ctx context.Context, cfg mysql.Config) (*session, error) {
 	}
 	s.wire = newWire(s.conn.Conn.Conn)
 	return s, nil
+}
+
+// connectAll connects sessions side by side. After an error some of them may be connected.
+func connectAll(ctx context.Context, cfg mysql.Config, sessions ...**session) error {
+	all, ctx := errgroup.WithContext(ctx)
+	for _, s := range sessions {
+		all.Go(func() (err error) { *s, err = connect(ctx, cfg); return err })
+	}
+	return all.Wait()
 }
 
 // close ends the session, and with it its transaction and its locks.

@@ -28,12 +28,24 @@ const (
 	appliersSQL = `SELECT CHANNEL_NAME FROM performance_schema.replication_applier_status
 WHERE SERVICE_STATE = 'ON' ORDER BY CHANNEL_NAME`
 
-	// applierSQL asks for one channel. The same.
-	applierSQL = `SELECT SERVICE_STATE FROM performance_schema.replication_applier_status WHERE CHANNEL_NAME = %s`
+	// applyingSQL names the oldest transaction that is being applied, and its age in microseconds. The same.
+	applyingSQL = `SELECT APPLYING_TRANSACTION, TIMESTAMPDIFF(MICROSECOND, APPLYING_TRANSACTION_START_APPLY_TIMESTAMP, NOW(6))
+FROM performance_schema.replication_applier_status_by_worker WHERE SERVICE_STATE = 'ON' AND APPLYING_TRANSACTION <> ''
+ORDER BY 2 DESC LIMIT 1`
 
-	// stopApplierSQL waits for the transaction that is being applied.
-	// Privilege: REPLICATION_SLAVE_ADMIN.
-	stopApplierSQL = `STOP REPLICA SQL_THREAD FOR CHANNEL %s`
+	// replicationSQL gives the state of the receiver, what it received, and three times in microseconds: of the last heartbeat,
+	// and when the last applied transaction was committed at the master and here. The same.
+	replicationSQL = `SELECT s.SERVICE_STATE, s.RECEIVED_TRANSACTION_SET, CAST(UNIX_TIMESTAMP(s.LAST_HEARTBEAT_TIMESTAMP) * 1000000 AS SIGNED),
+ CAST(UNIX_TIMESTAMP(w.committed) * 1000000 AS SIGNED), CAST(UNIX_TIMESTAMP(w.applied) * 1000000 AS SIGNED)
+FROM performance_schema.replication_connection_configuration c
+JOIN performance_schema.replication_connection_status s USING (CHANNEL_NAME),
+ (SELECT MAX(LAST_APPLIED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP) committed, MAX(LAST_APPLIED_TRANSACTION_END_APPLY_TIMESTAMP) applied
+  FROM performance_schema.replication_applier_status_by_worker WHERE LAST_APPLIED_TRANSACTION <> '') w
+WHERE c.HOST <> '' ORDER BY c.CHANNEL_NAME LIMIT 1`
+
+	// pauseSQL stops an applier after its present transaction, and starts it when a named lock is free or after some seconds.
+	// The server runs all statements of a request, even if the client is gone. Privilege: REPLICATION_SLAVE_ADMIN.
+	pauseSQL = `STOP REPLICA SQL_THREAD FOR CHANNEL %[1]s; DO GET_LOCK(%[2]s, %[3]d); START REPLICA SQL_THREAD FOR CHANNEL %[1]s`
 	// startApplierSQL. The same.
 	startApplierSQL = `START REPLICA SQL_THREAD FOR CHANNEL %s`
 
@@ -48,7 +60,8 @@ WHERE SERVICE_STATE = 'ON' ORDER BY CHANNEL_NAME`
 	unlockReadSQL = `UNLOCK TABLES`
 
 	// killSQL ends a session of the same account, which needs no privilege.
-	killSQL = `KILL %d`
+	killSQL      = `KILL %d`
+	killQuerySQL = `KILL QUERY %d`
 
 	// blockersSQL lists the sessions that keep locks for long: those whose statement has
 	// run for a second with tables open, and those that locked tables or the instance.
@@ -62,16 +75,23 @@ WHERE l.LOCK_STATUS = 'GRANTED' AND t.PROCESSLIST_ID <> CONNECTION_ID()
   OR l.OBJECT_TYPE = 'BACKUP LOCK' AND l.LOCK_TYPE = 'SHARED')
 GROUP BY t.PROCESSLIST_ID, t.PROCESSLIST_USER, t.PROCESSLIST_HOST ORDER BY MAX(t.PROCESSLIST_TIME) DESC, t.PROCESSLIST_ID`
 
-	// waitingSQL names the sessions that wait for an exclusive lock on a table that a session holds. 8.0. Privilege:
+	// stalledSQL lists the sessions that wait for a table, and says whether it is for all users to close it. 8.0. Privilege:
 	// SELECT on performance_schema.
-	waitingSQL = `SELECT t.PROCESSLIST_ID, CONCAT(t.PROCESSLIST_USER, '@', t.PROCESSLIST_HOST), CONCAT(w.OBJECT_SCHEMA, '.', w.OBJECT_NAME)
+	stalledSQL = `SELECT PROCESSLIST_ID, CONCAT_WS('@', PROCESSLIST_USER, PROCESSLIST_HOST), PROCESSLIST_STATE = 'Waiting for table flush'
+FROM performance_schema.threads WHERE PROCESSLIST_STATE LIKE 'Waiting for table %'`
+
+	// waitingSQL lists the sessions that wait to change a table, and says whether they wait for its readers too. The same.
+	waitingSQL = `SELECT t.PROCESSLIST_ID, CONCAT_WS('@', t.PROCESSLIST_USER, t.PROCESSLIST_HOST), w.OBJECT_SCHEMA, w.OBJECT_NAME,
+ w.LOCK_TYPE IN ('EXCLUSIVE', 'SHARED_NO_READ_WRITE')
 FROM performance_schema.metadata_locks w JOIN performance_schema.threads t ON t.THREAD_ID = w.OWNER_THREAD_ID
-WHERE w.OBJECT_TYPE = 'TABLE' AND w.LOCK_STATUS = 'PENDING' AND w.LOCK_TYPE IN ('EXCLUSIVE', 'SHARED_NO_READ_WRITE') AND EXISTS (
- SELECT 1 FROM performance_schema.metadata_locks h JOIN performance_schema.threads o ON o.THREAD_ID = h.OWNER_THREAD_ID
- WHERE h.OBJECT_TYPE = 'TABLE' AND h.OBJECT_SCHEMA = w.OBJECT_SCHEMA AND h.OBJECT_NAME = w.OBJECT_NAME AND h.LOCK_STATUS = 'GRANTED' AND o.PROCESSLIST_ID = %d)`
+WHERE w.OBJECT_TYPE = 'TABLE' AND w.LOCK_STATUS = 'PENDING'
+ AND w.LOCK_TYPE IN ('EXCLUSIVE', 'SHARED_NO_READ_WRITE', 'SHARED_WRITE', 'SHARED_WRITE_LOW_PRIO')`
 
 	// beginSQL opens a view of the data as of now.
 	beginSQL = `START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY`
+	// savepointSQL follows it. releaseSQL releases the metadata locks that were taken since, and keeps the view.
+	savepointSQL = `SAVEPOINT unlocked`
+	releaseSQL   = `ROLLBACK TO SAVEPOINT unlocked`
 
 	// lockSQL takes a lock of that name if it is free, and names the session that holds it otherwise. Any version; no
 	// privilege.

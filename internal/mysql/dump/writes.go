@@ -2,12 +2,15 @@ package dump
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 // errBlocked says that a lock could not be had within lockFor.
@@ -20,7 +23,7 @@ const lockFor = time.Second
 // lockWrites stops the writes of a server, opens the views, and lets the writes continue. The lock closes all tables:
 // every later use of a table waits for the statements that have it open, even after the lock was given up. So it is not
 // tried while one of them has run for long.
-func (p *point) lockWrites(ctx context.Context, cfg mysql.Config) (prepared []string, err error) {
+func (p *point) lockWrites(ctx context.Context, unversioned []snapshot.Table) (prepared []string, err error) {
 	if who, err := blockers(ctx, p.seeker); err != nil {
 		return nil, err
 	} else if len(who) > 0 {
@@ -31,13 +34,13 @@ func (p *point) lockWrites(ctx context.Context, cfg mysql.Config) (prepared []st
 	defer cancel()
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, endSession(ctx, cfg, p.control))
+			err = errors.Join(err, endSession(ctx, p.cfg, p.control))
 		}
 	}()
 	if err := p.control.exec(bounded, lockReadSQL); err != nil {
 		return nil, lockFailed("lock against writes", err)
 	}
-	if err := p.held.lock(bounded, cfg); err != nil {
+	if err := p.lockUnversioned(bounded, unversioned); err != nil {
 		return nil, err
 	}
 	if prepared, err = p.openViews(bounded, false); err != nil {
@@ -79,7 +82,8 @@ func blockers(ctx context.Context, s *session) (who []string, err error) {
 	return who, nil
 }
 
-// nameBlockers adds to an error the sessions that hold the lock.
+// nameBlockers adds to an error the sessions that hold the lock, and the prepared XA transactions: they keep their locks
+// without a session.
 func nameBlockers(ctx context.Context, cfg mysql.Config, err error) error {
 	s, connectErr := connect(ctx, cfg)
 	if connectErr != nil {
@@ -87,10 +91,23 @@ func nameBlockers(ctx context.Context, cfg mysql.Config, err error) error {
 	}
 	defer s.close()
 	who, _ := blockers(ctx, s)
+	xids, _ := s.rows(ctx, preparedSQL)
+	for _, row := range xids {
+		who = append(who, describePrepared(row))
+	}
 	if len(who) == 0 {
 		return err
 	}
 	return fmt.Errorf("%w: %s", err, strings.Join(who, ", "))
+}
+
+// describePrepared names a row of XA RECOVER, with the statements that end it.
+func describePrepared(row []string) string {
+	data := strings.TrimPrefix(row[3], "0x")
+	length, _ := strconv.Atoi(row[1]) // the server's number
+	global, branch := data[:min(2*length, len(data))], data[min(2*length, len(data)):]
+	text, _ := hex.DecodeString(global)
+	return fmt.Sprintf("the prepared XA transaction %q (XA COMMIT or XA ROLLBACK X'%s',X'%s',%s ends it)", text, global, branch, row[0])
 }
 
 // lockFailed explains why a lock timed out.
@@ -106,5 +123,7 @@ func lockFailed(op string, err error) error {
 const (
 	errNoSuchThread   = 1094
 	errLockWait       = 1205
+	errDeadlock       = 1213
+	errInterrupted    = 1317
 	errInstanceLocked = 3857 // an applier cannot be stopped: another copy is being begun
 )

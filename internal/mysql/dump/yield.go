@@ -2,49 +2,296 @@ package dump
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/retry"
-	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// lookForWaiting is how often a server that takes writes is asked whether a session waits for the snapshot. Two looks
-// and the end of the snapshot take a second.
-const lookForWaiting = 300 * time.Millisecond
+const (
+	// lookForWaiting is how often the server is asked whether a session waits for the snapshot.
+	lookForWaiting = 100 * time.Millisecond
+	// applierWaits and clientWaits bound how long the applier of a replica, and a client of a server that takes writes, wait
+	// while rows are put aside.
+	applierWaits = 5 * time.Second
+	clientWaits  = 700 * time.Millisecond
+	// mostYields is how many snapshots in a row give way over one table. The next one reads it, however long that takes.
+	mostYields = 2
+)
 
-// yieldToChanges gives the point up when a session waits to change a definition that it holds, because all later users
-// of that table wait behind that session. It returns when the context ends.
-func (p *point) yieldToChanges(ctx context.Context, cfg mysql.Config) {
-	s, err := connect(ctx, cfg)
-	if err != nil {
-		return // it cannot be seen then, and the snapshot is correct anyway
+// waiter is a session that waits for a lock of the point, or for a table that the point has open.
+type waiter struct {
+	who   string
+	table snapshot.TableID
+	// exclusive says that it waits for readers too, as DDL does.
+	exclusive bool
+}
+
+// yielder keeps sessions from waiting for a point. It reads the tables that they wait for into the spool, at full speed, and
+// releases them. If that takes too long, it gives the point up.
+type yielder struct {
+	*point
+	limit time.Duration
+	// byName has the tables by their names in lower case: that is how a server may name its locks (lower_case_table_names).
+	byName map[string][]snapshot.TableID
+	// flushes has the time at which each session was first seen to wait in FLUSH TABLES.
+	flushes map[string]time.Time
+	// since is when the present wait began, and executed what the server had then: one statement may want many tables.
+	since    time.Time
+	last     time.Time // when something was last released
+	executed string
+}
+
+// yieldToWaiters runs until the snapshot is done with all tables, the point is given up or the context ends.
+func (p *point) yieldToWaiters(ctx context.Context) {
+	defer close(p.released)
+	y := &yielder{point: p, limit: p.server.applierWaits, byName: map[string][]snapshot.TableID{}}
+	if !p.closed {
+		y.limit = clientWaits
 	}
-	defer s.close()
-	for {
-		if !retry.Sleep(ctx, lookForWaiting) {
-			return
-		}
-		waiting, err := s.rows(ctx, fmt.Sprintf(waitingSQL, p.seeker.conn.GetConnectionID()))
-		if err != nil {
-			return
-		}
-		if len(waiting) == 0 {
-			continue
-		}
-		gone := fmt.Errorf("it gave way to session %s of %s, which changes %s: %w", waiting[0][0], waiting[0][1], waiting[0][2], ErrNotNow)
-		p.gaveWay.Store(&gone)
-		for _, held := range p.sessions() {
-			_ = s.exec(ctx, fmt.Sprintf(killSQL, held.conn.GetConnectionID())) // one that is gone holds nothing
-		}
+	for id := range p.definitionLocks.tables {
+		key := strings.ToLower(name(id))
+		y.byName[key] = append(y.byName[key], id)
+	}
+	err := y.run(ctx)
+	if err == nil || ctx.Err() != nil {
 		return
 	}
+	err = p.explain(err)
+	p.gaveWay.Store(&err)
+	for _, s := range p.sessions() {
+		if s != p.control {
+			_ = p.control.exec(ctx, fmt.Sprintf(killSQL, s.conn.GetConnectionID())) // one that is gone holds nothing
+			s.close()
+		}
+	}
+}
+
+func (y *yielder) run(ctx context.Context) error {
+	for {
+		waiters, err := y.look(ctx)
+		if err != nil {
+			return fmt.Errorf("look for sessions that wait for the snapshot: %w", err)
+		}
+		rest := lookForWaiting
+		if len(waiters) > 0 {
+			if err := y.yield(ctx, waiters); err != nil {
+				return err
+			}
+			rest = 5 * time.Millisecond // the statement may want the next table
+		}
+		select {
+		case <-y.allDone:
+			none := func(snapshot.Table) bool { return false }
+			return errors.Join(y.definitionLocks.keepOnly(ctx, none), y.rowLocks.keepOnly(ctx, none))
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(rest):
+		}
+	}
+}
+
+// look returns who waits for the point. It asks for the locks only if somebody waits at all, for there may be thousands.
+func (y *yielder) look(ctx context.Context) (waiters []waiter, err error) {
+	stalled, err := y.control.rows(ctx, stalledSQL)
+	if err != nil {
+		return nil, err
+	}
+	scans, flushes := y.tables.running(), map[string]time.Time{}
+	for _, row := range stalled {
+		if row[2] != "1" {
+			continue
+		}
+		since, known := y.flushes[row[0]]
+		if !known {
+			since = time.Now()
+		}
+		flushes[row[0]] = since
+		who := fmt.Sprintf("session %s of %s", row[0], row[1])
+		for id := range y.rowLocks.tables {
+			waiters = append(waiters, waiter{who: who, table: id})
+		}
+		for _, c := range scans {
+			if c.began.Before(since) { // later ones have opened their table anew
+				c.hurry()
+				waiters = append(waiters, waiter{who: who, table: c.table})
+			}
+		}
+	}
+	if y.flushes = flushes; len(stalled) == len(flushes) {
+		return waiters, nil
+	}
+	pending, err := y.control.rows(ctx, waitingSQL)
+	for _, row := range pending {
+		for _, id := range y.byName[strings.ToLower(name(snapshot.TableID{Database: row[2], Name: row[3]}))] {
+			w := waiter{who: fmt.Sprintf("session %s of %s", row[0], row[1]), table: id, exclusive: row[4] == "1"}
+			if y.rowLocks.has(id) || w.exclusive && y.definitionLocks.has(id) {
+				waiters = append(waiters, w)
+			}
+		}
+	}
+	return waiters, err
+}
+
+// yield releases what the waiters wait for.
+func (y *yielder) yield(ctx context.Context, waiters []waiter) error {
+	executed, err := y.control.row(ctx, executedSQL)
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	if executed[0] != y.executed || began.Sub(y.last) > time.Second {
+		y.since, y.executed = began, executed[0]
+	}
+	var definitions, rows bool
+	for _, w := range waiters {
+		if err := y.free(ctx, w); err != nil {
+			return err
+		}
+		definitions, rows = definitions || w.exclusive, rows || y.rowLocks.has(w.table)
+	}
+	if definitions {
+		err = y.definitionLocks.keepOnly(ctx, func(t snapshot.Table) bool { return !isUnversioned(t) && y.tables.isHeld(t.ID()) })
+	}
+	if rows && err == nil {
+		err = y.rowLocks.keepOnly(ctx, func(t snapshot.Table) bool { return y.tables.isHeld(t.ID()) })
+	}
+	y.last = time.Now()
+	y.noteStall(y.last.Sub(began), "")
+	if errors.Is(err, errBlocked) { // behind a session that has begun to wait since; the next look finds it
+		return nil
+	}
+	return err
+}
+
+// free reads what the snapshot still needs of the waiter's table, or decides to give way.
+func (y *yielder) free(ctx context.Context, w waiter) error {
+	t, held := y.tables.table(w.table)
+	// The clients of a server that takes writes queue up behind DDL, so it never waits for long there.
+	patient := y.server.yields(w.table) >= mostYields && (y.closed || !w.exclusive)
+	tooLong := fmt.Errorf("%w to %s at %s, which waited for %s: that table cannot be read within %s: %w", snapshot.ErrGaveWay, w.who,
+		y.cfg.Addr, w.table, y.limit, ErrNotNow)
+	bounded := ctx
+	if !patient {
+		var cancel context.CancelFunc
+		bounded, cancel = context.WithDeadlineCause(ctx, y.since.Add(y.limit), tooLong)
+		defer cancel()
+	}
+	began := time.Now()
+	whole, err := y.finishScans(bounded, w.table)
+	switch {
+	case err != nil || !held || !w.exclusive && !y.rowLocks.has(w.table): // FLUSH TABLES waits for no lock of a definition
+	case whole:
+		y.tables.release(w.table)
+	default:
+		if err = y.putAside(bounded, t); err == nil {
+			_, err = y.finishScans(bounded, w.table)
+		}
+	}
+	if errors.Is(err, snapshot.ErrGaveWay) {
+		y.server.noteYield(w.table)
+	}
+	if took := time.Since(began); patient && err == nil {
+		y.since = y.since.Add(took)
+		if took > y.limit {
+			y.noteStall(took, fmt.Sprintf("%s waited %s for %s (%s), and log shipping with it: %d snapshots before had given way over that table",
+				w.who, took.Round(time.Millisecond), w.table, t.Engine, mostYields))
+		}
+	}
+	return err
+}
+
+// finishScans hurries the scans of a table and waits for them. whole says that one of them has read all of it.
+func (y *yielder) finishScans(ctx context.Context, id snapshot.TableID) (whole bool, err error) {
+	scans := slices.DeleteFunc(y.tables.running(), func(c *scan) bool { return c.table != id })
+	for _, c := range scans {
+		c.hurry()
+	}
+	for _, c := range scans {
+		select {
+		case <-c.ended:
+			whole = whole || c.whole && c.err == nil
+		case <-ctx.Done():
+			return false, context.Cause(ctx)
+		}
+	}
+	return whole, nil
+}
+
+// putAside reads a table into the spool. The session that has its lock does that, for any other would queue behind the waiter.
+// It stops when the snapshot turns out not to need the table.
+func (y *yielder) putAside(ctx context.Context, t snapshot.Table) error {
+	s := y.definitionLocks.holder
+	if isUnversioned(t) {
+		s = y.rowLocks.holder
+	}
+	for y.tables.isHeld(t.ID()) {
+		var batches []batch
+		needless := false
+		err := streamBatches(ctx, s, t, snapshot.Range{}, func(plain []byte) ([]byte, error) {
+			switch {
+			case needless:
+				return plain[:0], nil
+			case !y.tables.isHeld(t.ID()):
+				needless = true
+				return plain[:0], y.control.exec(ctx, fmt.Sprintf(killQuerySQL, s.conn.GetConnectionID()))
+			}
+			b, err := y.spool.add(plain)
+			batches = append(batches, b)
+			return plain[:0], err
+		})
+		switch {
+		case needless && (err == nil || number(err) == errInterrupted):
+		case number(err) == errLockWait: // behind a FLUSH TABLES
+			retry.Sleep(ctx, lookForWaiting)
+		case err != nil:
+			return fmt.Errorf("read %s: %w", t.ID(), err)
+		default:
+			y.tables.putAside(t.ID(), batches)
+		}
+	}
+	return nil
+}
+
+// noteStall adds to what About says of the sessions that waited. The warning may be empty.
+func (p *point) noteStall(took time.Duration, warning string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.about.Stall = max(p.about.Stall, took)
+	if warning != "" {
+		p.about.Warnings = append(p.about.Warnings, warning)
+	}
+}
+
+// Done implements snapshot.Point. After the last table it waits for the release of all locks, which proves that they were held.
+func (p *point) Done(ctx context.Context, t snapshot.Table) error {
+	if !p.tables.done(t.ID()) {
+		return nil
+	}
+	close(p.allDone)
+	select {
+	case <-p.released:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if gone := p.gaveWay.Load(); gone != nil {
+		return *gone
+	}
+	p.server.forgetYields()
+	return nil
 }
 
 // explain returns why the point was given up, if it was, and else err.
 func (p *point) explain(err error) error {
 	if gone := p.gaveWay.Load(); err != nil && gone != nil {
 		return *gone
+	}
+	if number(err) == errDeadlock { // DROP DATABASE waits for a table, and keeps it from being opened
+		return fmt.Errorf("%w to DDL at %s: %w: %w", snapshot.ErrGaveWay, p.cfg.Addr, err, ErrNotNow)
 	}
 	return err
 }

@@ -110,6 +110,7 @@ func (r rehearsedOn) Recompute(context.Context, map[string]string) ([]string, er
 
 func (r rehearsedOn) About() snapshot.About                           { return snapshot.About{GTIDs: r.job.GTIDs} }
 func (r rehearsedOn) Schema(context.Context) (snapshot.Schema, error) { return r.job.Schema, nil }
+func (r rehearsedOn) Done(context.Context, snapshot.Table) error      { return nil }
 func (r rehearsedOn) Estimate(snapshot.Table) int64                   { return 1 }
 func (r rehearsedOn) Open(context.Context, int) (snapshot.Point, error) {
 	if r.meddle != nil {

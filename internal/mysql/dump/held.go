@@ -1,0 +1,100 @@
+package dump
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// heldTables records which tables a point must still keep as they are, who reads them, and where the rows of the others are.
+type heldTables struct {
+	mu     sync.Mutex
+	held   map[snapshot.TableID]snapshot.Table
+	unread map[snapshot.TableID]bool // the snapshot is not done with them
+	aside  map[snapshot.TableID][]batch
+	scans  map[*scan]bool
+}
+
+func newHeldTables(tables []snapshot.Table) *heldTables {
+	h := &heldTables{held: map[snapshot.TableID]snapshot.Table{}, unread: map[snapshot.TableID]bool{},
+		aside: map[snapshot.TableID][]batch{}, scans: map[*scan]bool{}}
+	for _, t := range tables {
+		h.unread[t.ID()] = true
+		if !slices.Contains(elsewhere, t.Engine) {
+			h.held[t.ID()] = t
+		}
+	}
+	return h
+}
+
+func (h *heldTables) table(id snapshot.TableID) (t snapshot.Table, held bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	t, held = h.held[id]
+	return t, held
+}
+
+func (h *heldTables) isHeld(id snapshot.TableID) bool {
+	_, held := h.table(id)
+	return held
+}
+
+// spooled returns all rows of a table that was put aside.
+func (h *heldTables) spooled(id snapshot.TableID) (batches []batch, is bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	batches, is = h.aside[id]
+	return batches, is
+}
+
+// putAside notes that the spool has all rows of a table, so that no further scan of it begins.
+func (h *heldTables) putAside(id snapshot.TableID, batches []batch) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.aside[id] = batches
+	delete(h.held, id)
+}
+
+// release notes that nothing more is read of a table from the server.
+func (h *heldTables) release(id snapshot.TableID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.held, id)
+}
+
+// done notes that the snapshot has a table, and says whether it was the last.
+func (h *heldTables) done(id snapshot.TableID) (last bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	last = h.unread[id] && len(h.unread) == 1
+	delete(h.unread, id)
+	delete(h.held, id)
+	return last
+}
+
+// begin notes a scan, unless its table is no longer held.
+func (h *heldTables) begin(c *scan) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, held := h.held[c.table]
+	if held {
+		h.scans[c] = true
+	}
+	return held
+}
+
+// end notes that a scan has ended.
+func (h *heldTables) end(c *scan) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.scans, c)
+}
+
+// running returns the scans that have not ended.
+func (h *heldTables) running() []*scan {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Collect(maps.Keys(h.scans))
+}

@@ -1,0 +1,85 @@
+package dump
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"sync"
+	"syscall"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// batchBytes is about how many bytes of rows are handed on, or spooled, at once.
+const batchBytes = 256 << 10
+
+// spool is a temporary file for rows that had to be read before the snapshot could store them. The file has no name, so it
+// ends with the process. It takes at most half of the space that was free.
+type spool struct {
+	mu         sync.Mutex
+	file       *os.File // nil until the first rows come
+	size, most int64
+}
+
+// batch is some rows, laid out as in a chunk: in memory if plain is set, and else in the spool.
+type batch struct {
+	plain        []byte
+	offset, size int64
+}
+
+// spoolDirectory is on a disk. /tmp is often in memory.
+func spoolDirectory() string { return cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") }
+
+// add writes rows to the file.
+func (s *spool) add(plain []byte) (batch, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b := batch{offset: s.size, size: int64(len(plain))}
+	var err error
+	if s.file == nil {
+		err = s.create()
+	}
+	if err == nil && s.size+b.size > s.most {
+		err = fmt.Errorf("they need more than %d MB, half of its free space", s.most>>20)
+	}
+	if err == nil {
+		_, err = s.file.WriteAt(plain, b.offset)
+	}
+	if err != nil {
+		return batch{}, fmt.Errorf("put rows aside in %s (TMPDIR names another directory): %w", spoolDirectory(), err)
+	}
+	s.size += b.size
+	return b, nil
+}
+
+func (s *spool) create() error {
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(spoolDirectory(), &disk); err != nil {
+		return err
+	}
+	file, err := os.CreateTemp(spoolDirectory(), "failoverd-rows-")
+	if err != nil {
+		return err
+	}
+	s.file, s.most = file, int64(disk.Bavail)*int64(disk.Bsize)/2
+	return os.Remove(file.Name())
+}
+
+// eachRow gives the rows of a batch to yield.
+func (s *spool) eachRow(b batch, yield func(row []byte) error) error {
+	if b.plain == nil {
+		b.plain = make([]byte, b.size)
+		if _, err := s.file.ReadAt(b.plain, b.offset); err != nil {
+			return fmt.Errorf("read the rows that were put aside in %s: %w", spoolDirectory(), err)
+		}
+	}
+	return snapshot.EachRow(b.plain, yield)
+}
+
+func (s *spool) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.file != nil {
+		s.file.Close()
+	}
+}

@@ -1,0 +1,77 @@
+package dump
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// mostLag is the replication lag up to which a replica's data counts as current.
+const mostLag = time.Minute
+
+// replication is the state of a replica's link at a point. Times are zero where the server does not know them.
+type replication struct {
+	applies, receives bool
+	// backlog says that it has received transactions that the point lacks.
+	backlog bool
+	// committed is when the last applied transaction was committed at the master, applied when it was here.
+	committed, applied time.Time
+	heartbeat          time.Time
+}
+
+// staleness says why a replica's data is older than the point, and how old; nil if it is current.
+func (r replication) staleness() *snapshot.Staleness {
+	s := &snapshot.Staleness{Current: r.committed}
+	switch {
+	case r.receives && !r.backlog:
+		return nil
+	case !r.applies:
+		s.Why = "its applier is stopped (START REPLICA starts it)"
+	case !r.receives:
+		s.Why = "it is not connected to its source (SHOW REPLICA STATUS says why)"
+	case r.applied.Sub(r.committed) > mostLag:
+		s.Why = "its applier lags behind"
+	default:
+		return nil
+	}
+	if !r.backlog && !r.committed.IsZero() && r.heartbeat.After(r.committed) {
+		s.Current = r.heartbeat
+	}
+	return s
+}
+
+// readStaleness notes whether the point is of a replica that is behind. It is called while the appliers stand still, and
+// paused says that this is the snapshot's doing.
+func (p *point) readStaleness(ctx context.Context, paused bool) error {
+	rows, err := p.control.rows(ctx, replicationSQL)
+	if err != nil {
+		return fmt.Errorf("state of replication: %w", err)
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	row := rows[0]
+	received, err := topology.ParseGTIDSet(row[1])
+	if err != nil {
+		return err
+	}
+	r := replication{applies: paused, receives: row[0] == "ON", backlog: !p.about.GTIDs.Contains(received), heartbeat: timeOf(row[2]),
+		committed: timeOf(row[3]), applied: timeOf(row[4])}
+	if p.about.Stale = r.staleness(); p.about.Stale == nil && !paused {
+		p.about.Warnings = append(p.about.Warnings, "the server's applier is stopped, so later changes will not be backed up: "+
+			"START REPLICA starts it")
+	}
+	return nil
+}
+
+// timeOf converts microseconds since 1970. It returns the zero time for 0 and NULL.
+func timeOf(micros string) time.Time {
+	if n, err := strconv.ParseInt(micros, 10, 64); err == nil && n > 0 {
+		return time.UnixMicro(n)
+	}
+	return time.Time{}
+}
