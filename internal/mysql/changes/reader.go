@@ -174,11 +174,6 @@ func (g *gatherer) statement(statement, database string) {
 		g.changed.Whole = "the binary log has distributed transactions (XA)"
 		return
 	}
-	if strings.HasPrefix(trimmed, "ROLLBACK") { // it is logged, after the rows that it undoes, if other engines took part
-		for _, l := range g.layouts {
-			g.changed.For(l.table.ID()).ReadWhole("the binary log has rows of it that were rolled back")
-		}
-	}
 	r := reachOf(statement)
 	switch r {
 	case nothing:

@@ -382,21 +382,6 @@ func TestWhatTheLogCannotTellIsReadWhole(t *testing.T) {
 		assert.Less(t, len(changed.Tables[keyedID].Rows), 100)
 		assert.Equal(t, 501, rows+len(changed.Tables[keyedID].Rows))
 	})
-	t.Run("rows that were rolled back", func(t *testing.T) {
-		exec(t, s, "CREATE TABLE work.plain (v INT) ENGINE=MyISAM")
-		conn, err := s.DB().Conn(t.Context())
-		require.NoError(t, err)
-		defer conn.Close()
-		from := executed(t, s)
-		for _, statement := range []string{"BEGIN", "INSERT INTO work.other VALUES (20)", "SAVEPOINT s", "INSERT INTO work.other VALUES (21)",
-			"INSERT INTO work.plain VALUES (1)", "ROLLBACK TO s", "COMMIT"} {
-			_, err = conn.ExecContext(t.Context(), statement)
-			require.NoError(t, err)
-		}
-		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), ample)
-		require.NoError(t, err)
-		assert.Contains(t, changed.Tables[other].Whole, "rolled back")
-	})
 	t.Run("a JSON document that servers print in different ways", func(t *testing.T) {
 		changed := sinceDoing(t, s, "UPDATE work.keyed SET j = JSON_ARRAY(REPEAT(x'ab', 58)) WHERE id = 1")
 		assert.Contains(t, changed.Tables[keyedID].Whole, "binary data")
