@@ -48,6 +48,9 @@ machine's disks.`,
 				return err
 			}
 			if checkOnly {
+				for _, text := range setup.Limits() {
+					c.say("note: ", text)
+				}
 				return c.printDumpCheck(setup.Check(ctx))
 			}
 			service, err := setup.NewService()

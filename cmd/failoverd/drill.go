@@ -20,10 +20,12 @@ func (c *cli) drillCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drill PRODUCT",
 		Short: "Test a restore on a temporary server, and verify the result",
-		Long: `Tests a backup. It restores the newest snapshot, or the named one, into a temporary MySQL
-server. Then it compares that server with the backup: checksums, every row of every table,
-definitions, accounts, grants and the executed GTIDs. It also tests that the server can
-replicate from the dump slave. The result goes to the store, the history and the metrics.
+		Long: `Tests a backup. It restores the newest snapshot into a temporary MySQL server, and compares
+that server with the snapshot: checksums, every row of every table, definitions, accounts,
+grants and the executed GTIDs. Then it replays the stored binary log as a restore would, and
+compares the GTIDs again; rows are not compared after the replay. Last, it tests that the
+server can replicate from the dump slave. --snapshot tests one snapshot, without the log.
+The result goes to the store, the history and the metrics.
 
 Exits with 1 when anything differs, and says what and where.`,
 		Example: `  failoverd backup drill shop
@@ -35,24 +37,22 @@ Exits with 1 when anything differs, and says what and where.`,
 			if err != nil {
 				return err
 			}
-			choice, err := restore.Choose(ctx, repository, restore.Wanted{Snapshot: id, SnapshotOnly: true, IncludeDiverged: true})
-			if err != nil {
-				return c.notFound(err, args[0])
-			}
 			servers, err := dump.DrillServers(cfg, o)
 			if err != nil {
 				return err
 			}
 			line := c.newProgressLine()
-			report, err := choice.Drill(ctx, servers, workers, func(p restore.Progress) { line.show(restoreText(p)) })
+			report, err := restore.Drills{Repository: repository, Scratch: servers, Workers: workers,
+				Progress: func(p restore.Progress) { line.show(restoreText(p)) }}.Run(ctx, id)
 			line.end()
 			if ctx.Err() != nil {
 				return exitf(exitFailed, "interrupted: the drill's server is removed, and the backup is unchanged")
 			}
-			if report.Snapshot != "" {
-				if said := c.printDrill(choice.From, report, output); said != nil {
-					return said
-				}
+			if report.Snapshot == "" {
+				return c.notFound(err, args[0])
+			}
+			if said := c.printDrill(report, output); said != nil {
+				return said
 			}
 			if cfg != nil && err == nil {
 				if err := dump.RecordDrill(ctx, *cfg, report); err != nil { // the report is in the store anyway
@@ -68,7 +68,7 @@ Exits with 1 when anything differs, and says what and where.`,
 	formatFlag(cmd, &output)
 	from.flags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&id, "snapshot", "", "the `name` of the snapshot, or the beginning of it (default: the newest)")
+	f.StringVar(&id, "snapshot", "", "the `name` of the snapshot, or the beginning of it (default: the newest, with the binary log)")
 	f.StringVar(&o.Dir, "dir", "", "the `directory` for the server's data (the configuration's, else a temporary one)")
 	f.StringVar(&o.Mysqld, "mysqld", "", "the `program` to start (the configuration's, else FAILOVERD_MYSQLD, else the one on PATH)")
 	f.BoolVar(&o.NoReplication, "no-join", false, "do not replicate from the dump slave")
@@ -76,7 +76,7 @@ Exits with 1 when anything differs, and says what and where.`,
 	return cmd
 }
 
-func (c *cli) printDrill(place snapshot.NamedStore, r snapshot.DrillReport, output format) error {
+func (c *cli) printDrill(r snapshot.DrillReport, output format) error {
 	if output != asTable {
 		return c.encode(output, r)
 	}
@@ -84,7 +84,7 @@ func (c *cli) printDrill(place snapshot.NamedStore, r snapshot.DrillReport, outp
 	if !r.Passed {
 		verdict = c.paint(console.Bad, "FAILED")
 	}
-	c.printf("drill of %s from store %s: %s\n", r.Snapshot, place.Name, verdict)
+	c.printf("drill of %s from store %s: %s\n", r.Snapshot, r.Store, verdict)
 	for _, what := range r.Failed {
 		c.say("  - ", what)
 	}
@@ -93,11 +93,15 @@ func (c *cli) printDrill(place snapshot.NamedStore, r snapshot.DrillReport, outp
 		t.row(plain(p.Name), plain(console.Took(int64(p.Seconds*1000))))
 	}
 	c.printTable(t)
-	if r.RTOSeconds > 0 {
+	if r.RTOSeconds > 0 && r.Passed {
 		c.printf("  a server that holds everything in %s, %s rows, %s, %s/s\n", console.Took(int64(r.RTOSeconds*1000)), groupText(r.Rows),
 			console.Size(r.Bytes), console.Size(int64(r.BytesPerSecond)))
 	}
 	c.printf("  the snapshot was %s old; what came later is in the binary log\n", console.Age(int64(r.RPOSeconds*1000)))
+	if r.Replayed > 0 {
+		c.say("  ", fmt.Sprintf("binary log: %s replayed, up to %s; the GTIDs were compared afterwards",
+			several(int(r.Replayed), "transaction"), at(r.ReplayedUntil)))
+	}
 	if r.Joined != "" {
 		c.say("  ", "replication: "+r.Joined)
 	}

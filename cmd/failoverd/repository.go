@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -42,8 +44,22 @@ func (c *cli) withRepository(from *repositoryFlags, run func(context.Context, *s
 	}
 }
 
-// openRepository returns the repository of a product, and the configuration if there is one.
+// openRepository returns the repository of a product, and the configuration if there is one. Damage that a command can do
+// without is told on standard error.
 func (c *cli) openRepository(ctx context.Context, d repositoryFlags, product string) (*snapshot.Repository, *config.Dump, error) {
+	repository, cfg, err := c.repositoryOf(ctx, d, product)
+	if err == nil {
+		var told sync.Map
+		repository.Warn = func(err error) {
+			if _, again := told.LoadOrStore(err.Error(), true); !again {
+				fmt.Fprintf(c.err, "failoverd: warning: %v\n", err)
+			}
+		}
+	}
+	return repository, cfg, err
+}
+
+func (c *cli) repositoryOf(ctx context.Context, d repositoryFlags, product string) (*snapshot.Repository, *config.Dump, error) {
 	if len(d.stores) > 0 {
 		if d.config != "" {
 			return nil, nil, usagef("give either --config or --store")

@@ -10,7 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
 func (c *cli) snapshotVerifyCommand() *cobra.Command {
@@ -19,19 +22,30 @@ func (c *cli) snapshotVerifyCommand() *cobra.Command {
 	var quick bool
 	cmd := &cobra.Command{
 		Use:   "verify PRODUCT [SNAPSHOT]",
-		Short: "Read all of a snapshot in every store, and count its rows",
+		Short: "Read a snapshot and the binary log in every store, and count the rows",
 		Long: `Reads everything that a snapshot refers to, the newest unless one is named, in every
 store that has it: every checksum, and the number and the content hash of the rows of
-every piece and table. It restores nothing: "failoverd backup drill" does.
+every piece and table. Unless a snapshot is named, it also reads all of the binary log that
+each store keeps, and looks for a gap after the newest snapshot. It restores nothing:
+"failoverd backup drill" does.
 
 Exits with 1 when something is not as it was written, and says what and where.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: c.withRepository(&from, func(ctx context.Context, repository *snapshot.Repository, args []string) error {
+			var skipped error // a restore makes do with an older snapshot, but that is no pass here
+			repository.Warn = func(err error) {
+				if errors.Is(err, snapshot.ErrDamaged) {
+					skipped = errors.Join(skipped, err)
+				}
+			}
 			_, m, err := repository.Find(ctx, strings.Join(args[1:], ""), time.Time{})
 			if err != nil {
 				return c.notFound(err, args[0])
 			}
-			return c.verify(ctx, repository, m, !quick, output)
+			if err := c.verify(ctx, repository, m, !quick, len(args) == 1, output); err != nil || len(args) > 1 {
+				return err
+			}
+			return skipped
 		}),
 	}
 	formatFlag(cmd, &output)
@@ -49,30 +63,36 @@ type verified struct {
 	Bytes   int64    `json:"bytes"`
 	Rows    int64    `json:"rows"`
 	Damages []string `json:"damages"`
+	// Log is nil where the binary log was not read.
+	Log *verifiedLog `json:"log,omitempty"`
 }
 
-func (c *cli) verify(ctx context.Context, repository *snapshot.Repository, m snapshot.Manifest, deep bool, output format) error {
-	held, _ := repository.List(ctx)
+// verifiedLog is what was found of the binary log in one store.
+type verifiedLog struct {
+	Segments int      `json:"segments"`
+	Damages  []string `json:"damages"`
+}
+
+func (c *cli) verify(ctx context.Context, repository *snapshot.Repository, m snapshot.Manifest, deep, withLog bool, output format) error {
 	found, damaged := []verified{}, false
-	for _, h := range held {
-		if h.ID != m.ID {
+	var failures error
+	for _, p := range repository.Places {
+		began := time.Now()
+		v, has, err := verifySnapshot(ctx, repository, p, m.ID, deep)
+		if err == nil && withLog {
+			v.Log, err = verifyLog(ctx, repository, p)
+		}
+		if err != nil { // the other stores are of use all the more
+			failures = errors.Join(failures, fmt.Errorf("store %s: %w", p.Name, err))
 			continue
 		}
-		for _, name := range h.Places {
-			began := time.Now()
-			report, err := snapshot.Verify(ctx, repository.Place(name).Store, repository.Codec, m, deep)
-			if err != nil && !errors.Is(err, snapshot.ErrDamaged) {
-				return fmt.Errorf("store %s: %w", name, err)
-			}
-			v := verified{Store: name, ID: m.ID, Deep: deep, Pieces: report.Pieces, Bytes: report.Bytes, Rows: report.Rows, Damages: []string{}}
-			for _, d := range report.Damages {
-				v.Damages = append(v.Damages, d.String())
-			}
-			damaged = damaged || len(v.Damages) > 0
+		logDamaged := v.Log != nil && len(v.Log.Damages) > 0
+		damaged = damaged || len(v.Damages) > 0 || logDamaged
+		if has || logDamaged {
 			found = append(found, v)
-			if output == asTable {
-				c.printVerified(v, time.Since(began))
-			}
+		}
+		if output == asTable {
+			c.printVerified(v, has, time.Since(began))
 		}
 	}
 	if output != asTable {
@@ -80,25 +100,79 @@ func (c *cli) verify(ctx context.Context, repository *snapshot.Repository, m sna
 			return err
 		}
 	}
-	if damaged {
+	if failures == nil && damaged {
 		return &exitError{code: exitFailed}
 	}
-	return nil
+	return failures
 }
 
-func (c *cli) printVerified(v verified, spent time.Duration) {
+// verifySnapshot reads a snapshot from one store alone. has is false where it is not there.
+func verifySnapshot(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore, id string,
+	deep bool) (v verified, has bool, err error) {
+	v = verified{Store: p.Name, ID: id, Deep: deep, Damages: []string{}}
+	m, err := snapshot.Load(ctx, p.Store, repository.Codec, repository.Product, id)
+	switch {
+	case errors.Is(err, object.ErrNotFound):
+		return v, false, nil
+	case errors.Is(err, snapshot.ErrDamaged):
+		v.Damages = append(v.Damages, err.Error())
+		return v, true, nil
+	case err != nil:
+		return v, false, err
+	}
+	report, err := snapshot.Verify(ctx, p.Store, repository.Codec, m, deep)
+	if err != nil && !errors.Is(err, snapshot.ErrDamaged) {
+		return v, true, err
+	}
+	v.Pieces, v.Bytes, v.Rows = report.Pieces, report.Bytes, report.Rows
+	for _, d := range report.Damages {
+		v.Damages = append(v.Damages, d.String())
+	}
+	return v, true, nil
+}
+
+func verifyLog(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore) (*verifiedLog, error) {
+	found, err := binlog.Scrub(ctx, p.Store, repository.Codec, repository.Product, func(binlog.SegmentID) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	if found.Sealed > 0 {
+		return nil, fmt.Errorf("%s of the binary log: %w", several(found.Sealed, "segment"), snapshot.ErrSealed)
+	}
+	log := &verifiedLog{Segments: found.Read, Damages: []string{}}
+	for _, damage := range found.Damages {
+		log.Damages = append(log.Damages, damage.Error())
+	}
+	broken, err := restore.CheckLog(ctx, repository, p)
+	if broken != nil {
+		log.Damages = append(log.Damages, "a restore from this store alone is refused: "+broken.Error())
+	}
+	return log, err
+}
+
+func (c *cli) printVerified(v verified, has bool, spent time.Duration) {
+	say := func(what, amount string, damages []string) {
+		verdict := c.paint(console.Good, "as it was written")
+		if len(damages) > 0 {
+			verdict = c.paint(console.Bad, "DAMAGED")
+		}
+		c.printf("store %s: %s is %s (%s)\n", v.Store, what, verdict, amount)
+		for _, d := range damages {
+			c.say("  - ", d)
+		}
+	}
 	rows := ""
 	if v.Deep {
 		rows = groupText(v.Rows) + " rows, "
 	}
-	verdict := c.paint(console.Good, "as it was written")
-	if len(v.Damages) > 0 {
-		verdict = c.paint(console.Bad, "DAMAGED")
+	if has {
+		say(v.ID, fmt.Sprintf("%d pieces, %s%s as stored, in %s", v.Pieces, rows, console.Size(v.Bytes), console.Took(spent.Milliseconds())),
+			v.Damages)
+	} else {
+		c.printf("store %s: %s is not there\n", v.Store, v.ID)
 	}
-	c.printf("store %s: %s is %s (%d pieces, %s%s as stored, in %s)\n", v.Store, v.ID, verdict, v.Pieces, rows, console.Size(v.Bytes),
-		console.Took(spent.Milliseconds()))
-	for _, d := range v.Damages {
-		c.say("  - ", d)
+	if v.Log != nil && (v.Log.Segments > 0 || len(v.Log.Damages) > 0) {
+		say("the binary log", several(v.Log.Segments, "segment"), v.Log.Damages)
 	}
 }
 

@@ -220,66 +220,6 @@ func (s *Service) surveyStores(ctx context.Context) {
 	s.surveyed = s.surveyed || answered
 }
 
-// testBackups runs drills and scrubs when they are due. A scrub that was due before the service started is skipped.
-func (s *Service) testBackups(ctx context.Context) {
-	scrubbed := time.Now()
-	for ; ctx.Err() == nil; retry.Sleep(ctx, 10*beat) {
-		now := time.Now()
-		if s.config.ScrubEvery > 0 && scrubbed.Before(Slot(s.config.Product+"/scrub", s.config.ScrubEvery, now)) && s.wait() == "" {
-			scrubbed = now
-			s.scrub(ctx)
-		}
-		if s.drillDue(now) {
-			s.drill(ctx)
-		}
-	}
-}
-
-func (s *Service) drillDue(now time.Time) bool {
-	if s.config.DrillEvery <= 0 || s.wait() != "" {
-		return false
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.survey.Newest == nil {
-		return false
-	}
-	return s.survey.Drill == nil || s.survey.Drill.At.Before(Slot(s.config.Product+"/drill", s.config.DrillEvery, now))
-}
-
-// drill runs a test restore. A drill that could not run counts as failed.
-func (s *Service) drill(ctx context.Context) {
-	s.set(func() { s.drilling = true })
-	defer s.set(func() { s.drilling = false })
-	began := time.Now()
-	s.config.Logger.Info("drill begun")
-	note, err := s.config.Work.Drill(ctx)
-	if ctx.Err() != nil {
-		return
-	}
-	if err != nil {
-		note = wire.DrillNote{At: began, Why: err.Error(), TookMs: time.Since(began).Milliseconds()}
-	}
-	s.set(func() { s.survey.Drill = &note })
-	s.note(EventOfDrill(note))
-	if !note.Passed {
-		s.config.Logger.Error("drill failed", "snapshot", note.Snapshot, "why", note.Why)
-		return
-	}
-	s.config.Logger.Info("drill passed", "snapshot", note.Snapshot, "took", time.Duration(note.TookMs)*time.Millisecond, "restore",
-		time.Duration(note.RestoreMs)*time.Millisecond)
-}
-
-// scrub looks for what was damaged in the stores.
-func (s *Service) scrub(ctx context.Context) {
-	s.config.Logger.Info("scrub begun")
-	if err := s.config.Work.Scrub(ctx); err != nil && ctx.Err() == nil {
-		s.config.Logger.Error("scrub found damage", "error", err)
-		s.note(wire.Event{What: "snapshot", Outcome: "failed: the scrub found damage: " + err.Error(),
-			Why: "what is stored is not what was written"})
-	}
-}
-
 // shipTimeout is how long shipping may fail before the history has it.
 const shipTimeout = time.Minute
 

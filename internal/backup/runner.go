@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -49,7 +48,8 @@ type Runner struct {
 	logDamage map[string]damagedLog // by place
 	swept     map[string]time.Time
 	marks     map[string]*snapshot.Marks
-	damaged   map[string]bool // place and ID of snapshots in which a scrub found damage
+	damaged   map[string]bool      // IDs of snapshots in which a scrub found damage
+	scrubs    map[string]logScrubs // by place
 }
 
 // sweepEvery is how often a store is swept: it lists everything that is in it.
@@ -83,7 +83,7 @@ func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Pro
 func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOptions, placed binlog.Placement,
 	tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	manifests, errs := c.Repository.ListIn(ctx, p)
-	if len(manifests) == 0 && len(errs) > 0 {
+	if len(manifests) == 0 && len(errs) > 0 && !errors.Is(errs[0], snapshot.ErrDamaged) {
 		return snapshot.Manifest{}, errs[0]
 	}
 	line, err := c.enter(ctx, p, placed)
@@ -93,7 +93,7 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 	manifests = slices.DeleteFunc(manifests, func(m snapshot.Manifest) bool { return !line.Holds(m) })
 	r := snapshot.TakeRequest{Source: c.Source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
 		Timeline: line.Last().Number, Epoch: placed.Epoch, Server: c.Server, Workers: c.Workers,
-		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.parentIn(p, manifests), Changes: c.Changes, Full: t.Full,
+		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.wholeParent(ctx, p, c.parentIn(manifests)), Changes: c.Changes, Full: t.Full,
 		DisabledEvents: t.DisabledEvents,
 		Diverged: func(point snapshot.About) topology.GTIDSet {
 			return diverged(line.Last(), placed.Epoch, point, t.Empty, manifests)
@@ -109,15 +109,31 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 }
 
 // parentIn returns the newest snapshot that an incremental one can build on, or nil.
-func (c *Runner) parentIn(p snapshot.NamedStore, manifests []snapshot.Manifest) *snapshot.Manifest {
+func (c *Runner) parentIn(manifests []snapshot.Manifest) *snapshot.Manifest {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range slices.Backward(manifests) {
-		if m.Diverged.Empty() && !c.damaged[p.Name+" "+m.ID] {
+		if c.damaged[m.ID] {
+			return nil // older ones may share what is damaged, and so would its copy in another store
+		}
+		if m.Diverged.Empty() {
 			return &m
 		}
 	}
 	return nil
+}
+
+// wholeParent reads the whole manifest of a listed parent. Without one, as with the public key alone, the next snapshot is a full one.
+func (c *Runner) wholeParent(ctx context.Context, p snapshot.NamedStore, listed *snapshot.Manifest) *snapshot.Manifest {
+	if listed == nil || listed.Sealed() || c.Repository.Codec.OnlyEncrypts() {
+		return nil
+	}
+	m, err := snapshot.Load(ctx, p.Store, c.Repository.Codec, c.Repository.Product, listed.ID)
+	if err != nil {
+		c.Logger.Warn("the snapshot before cannot be read, so everything is", "store", p.Name, "error", err)
+		return nil
+	}
+	return &m
 }
 
 // Tend implements Operations.
@@ -190,55 +206,7 @@ func (c *Runner) sweep(ctx context.Context, p snapshot.NamedStore) error {
 	return nil
 }
 
-// note remembers damaged snapshots, so that no incremental snapshot builds on them.
-func (c *Runner) note(place string, damages map[string][]snapshot.Damage) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.damaged == nil {
-		c.damaged = map[string]bool{}
-	}
-	for id := range damages {
-		c.damaged[place+" "+id] = true
-	}
-}
-
-// Drill implements Operations.
-func (c *Runner) Drill(ctx context.Context) (wire.DrillNote, error) {
-	choice, err := restore.Choose(ctx, c.Repository, restore.Wanted{SnapshotOnly: true})
-	if err != nil {
-		return wire.DrillNote{}, err
-	}
-	report, err := choice.Drill(ctx, c.Scratch, c.Workers, nil)
-	return NoteOfDrill(report), err
-}
-
 // Refill implements Operations.
 func (c *Runner) Refill(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult, error) {
 	return c.Restore(ctx, c.Repository, order, tell)
-}
-
-// Scrub implements Operations.
-func (c *Runner) Scrub(ctx context.Context) error {
-	var failures []string
-	for _, p := range c.Repository.Places {
-		manifests, errs := c.Repository.ListIn(ctx, p)
-		for _, err := range errs {
-			failures = append(failures, fmt.Sprintf("store %s: %v", p.Name, err))
-		}
-		if len(manifests) == 0 {
-			continue
-		}
-		damages, err := snapshot.Scrub(ctx, p.Store, c.Repository.Codec, manifests[len(manifests)-1:])
-		if err != nil {
-			failures = append(failures, fmt.Sprintf("store %s: %v", p.Name, err))
-		}
-		c.note(p.Name, damages)
-		for _, id := range slices.Sorted(maps.Keys(damages)) {
-			failures = append(failures, fmt.Sprintf("store %s: snapshot %s: %s", p.Name, id, damages[id][0]))
-		}
-	}
-	if len(failures) > 0 {
-		return errors.New(strings.Join(failures, "; "))
-	}
-	return nil
 }

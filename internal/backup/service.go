@@ -97,10 +97,10 @@ type Operations interface {
 	Take(ctx context.Context, t TakeOptions, tell func(snapshot.Progress)) (snapshot.Manifest, error)
 	// Tend writes the chain's promotions, brings the further stores up to date, and removes what is no longer kept.
 	Tend(ctx context.Context, chain binlog.Chain) error
-	// Drill restores the newest snapshot on a scratch server and compares. The error says
+	// Drill restores the newest snapshot and the binary log on a scratch server and compares. The error says
 	// why there is no outcome; what the drill found is in the note.
 	Drill(ctx context.Context) (wire.DrillNote, error)
-	// Scrub reads what is stored of the newest snapshot and holds it against its manifest.
+	// Scrub reads what is stored of the newest snapshot and of the binary log, and holds it against its checksums.
 	Scrub(ctx context.Context) error
 	// Refill restores the newest snapshot and the binary log after it into a server of the chain, which must be empty or hold an
 	// unfinished restore. It reports its progress to tell.

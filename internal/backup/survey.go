@@ -2,10 +2,7 @@ package backup
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
@@ -24,10 +21,6 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 		report := wire.StoreReport{Name: p.Name, AgeMs: -1, ShippedMs: -1}
 		manifests, errs := c.Repository.ListIn(ctx, p)
 		for _, err := range errs {
-			if errors.Is(err, snapshot.ErrSealed) {
-				manifests = append(manifests, c.Repository.NewestByName(ctx, p)...)
-				break
-			}
 			report.Error = err.Error()
 		}
 		if drills, err := c.Repository.Drills(ctx, p); err == nil && len(drills) > 0 {
@@ -70,22 +63,4 @@ func Summarize(m snapshot.Manifest, now time.Time) wire.Copy {
 		Bytes:     m.Totals.Bytes,
 		ReadBytes: m.Totals.ReadBytes, StoredBytes: m.Totals.StoredBytes, TookMs: m.Finished.Sub(m.Started).Milliseconds(), StallMs: m.StallMs,
 		Diverged: !m.Diverged.Empty()}
-}
-
-// NoteOfDrill returns the summary of a drill report that is sent to the watchers.
-func NoteOfDrill(r snapshot.DrillReport) wire.DrillNote {
-	return wire.DrillNote{ID: r.Snapshot, Snapshot: r.Snapshot, At: r.Finished, Passed: r.Passed, Why: strings.Join(r.Failed, "; "),
-		TookMs: r.Finished.Sub(r.Started).Milliseconds(), RestoreMs: int64(r.RTOSeconds * 1000), BytesPerSecond: int64(r.BytesPerSecond)}
-}
-
-// EventOfDrill returns the history entry for a drill.
-func EventOfDrill(n wire.DrillNote) wire.Event {
-	e := wire.Event{What: "drill", Outcome: "done", Ms: n.TookMs}
-	if n.Snapshot != "" {
-		e.Why = fmt.Sprintf("%s was restored in %s", n.Snapshot, (time.Duration(n.RestoreMs) * time.Millisecond).Round(100*time.Millisecond))
-	}
-	if !n.Passed {
-		e.Outcome, e.Why = "failed: "+n.Why, n.Snapshot
-	}
-	return e
 }

@@ -10,6 +10,8 @@ import (
 type DrillReport struct {
 	Product  string `json:"product"`
 	Snapshot string `json:"snapshot"`
+	// Store is the store that the snapshot was read from.
+	Store string `json:"store,omitempty"`
 	// Passed says that everything was found to be as it is to be; otherwise Failed
 	// names each thing that is not, and where.
 	Passed   bool      `json:"passed"`
@@ -29,6 +31,12 @@ type DrillReport struct {
 	// BytesPerSecond is that of the rows going in, keys included.
 	BytesPerSecond float64          `json:"bytesPerSecond"`
 	GTIDs          topology.GTIDSet `json:"gtids"`
+	// Replayed is the number of transactions of the stored binary log that were replayed on the snapshot, and ReplayedUntil
+	// when the last of them was committed.
+	Replayed      int64     `json:"replayedTransactions"`
+	ReplayedUntil time.Time `json:"replayedUntil,omitzero"`
+	// LogFailed says that a restore would not reach the end of the stored binary log.
+	LogFailed bool `json:"logFailed,omitempty"`
 	// Joined is what arrived by replication, empty where there was nothing to join.
 	Joined string `json:"joined,omitempty"`
 	Notes  []Note `json:"notes,omitempty"`

@@ -15,7 +15,7 @@ import (
 )
 
 // loadAhead is how many manifests are read at once.
-const loadAhead = 8
+const loadAhead = 4
 
 // List returns the snapshots of a product, the oldest first. A manifest that cannot be
 // read, or that is not what it should be, is left out, and the error for it names its
@@ -25,7 +25,7 @@ func List(ctx context.Context, store object.Store, codec *Codec, product string)
 	if err != nil {
 		return nil, []error{err}
 	}
-	found, bad := loadAll(ctx, store, codec, product, ids)
+	found, bad := loadAll(ids, func(id string) (Manifest, error) { return Load(ctx, store, codec, product, id) })
 	for _, err := range bad {
 		if of := (*unreadError)(nil); !errors.As(err, &of) || !expired(ctx, store, product, of.id, err) {
 			strange = append(strange, err)
@@ -45,13 +45,13 @@ func expired(ctx context.Context, store object.Store, product, id string, err er
 }
 
 // loadAll reads the manifests of these IDs, in their order. Each error is an unreadError.
-func loadAll(ctx context.Context, store object.Store, codec *Codec, product string, ids []string) (found []Manifest, bad []error) {
+func loadAll(ids []string, load func(id string) (Manifest, error)) (found []Manifest, bad []error) {
 	loaded, errs := make([]Manifest, len(ids)), make([]error, len(ids))
 	var group errgroup.Group
 	group.SetLimit(loadAhead)
 	for i, id := range ids {
 		group.Go(func() error {
-			loaded[i], errs[i] = Load(ctx, store, codec, product, id)
+			loaded[i], errs[i] = load(id)
 			return nil
 		})
 	}

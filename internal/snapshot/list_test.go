@@ -133,7 +133,7 @@ func TestAnEncryptedManifestSaysNothing(t *testing.T) {
 	assert.Equal(t, m.Totals, loaded.Totals)
 	_, err = Load(ctx, store, plainCodec(t), madeProduct, m.ID)
 	require.ErrorIs(t, err, ErrSealed)
-	outline, err := LoadOutline(ctx, store, madeProduct, m.ID)
+	outline, err := loadSummary(ctx, store, plainCodec(t), madeProduct, m.ID, false)
 	require.NoError(t, err)
 	assert.Equal(t, m.Point, outline.Point)
 	assert.True(t, outline.Full)

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync"
 
@@ -34,9 +35,9 @@ func (k *Marks) of(ctx context.Context, store object.Store, codec *Codec, m Mani
 	if known {
 		return objects, nil
 	}
-	catalog, err := LoadCatalog(ctx, store, codec, m)
-	if err != nil {
-		return nil, err
+	var catalog Catalog // a summary has no tables to hold it against, but its checksum
+	if err := loadJSON(ctx, store, codec, m.Catalog, &catalog); err != nil {
+		return nil, fmt.Errorf("catalog of %s: %w", m.ID, err)
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,6 +23,10 @@ type Outline struct {
 	Point    time.Time        `json:"point"`
 	Full     bool             `json:"full"` // so that it refers to nothing but what itself wrote
 	Diverged topology.GTIDSet `json:"diverged,omitzero"`
+	// Finished, StallMs and Totals are for the status of such a machine. Earlier releases did not write them.
+	Finished time.Time `json:"finished,omitzero"`
+	StallMs  int64     `json:"stallMs,omitempty"`
+	Totals   Totals    `json:"totals,omitzero"`
 }
 
 // sealedHow is how an outline begins, and so how an encrypted manifest does.
@@ -30,34 +35,54 @@ const (
 	outlineMagic = `{"sealed":"age",`
 )
 
-// LoadOutline reads what is open of a manifest. The error names the object; ErrDamaged when it
-// has no outline.
-func LoadOutline(ctx context.Context, store object.Store, product, id string) (Manifest, error) {
-	key := ManifestKey(product, id)
+// Sealed reports whether only the outline of the snapshot could be read, for want of the identity.
+func (m Manifest) Sealed() bool { return m.Format == 0 }
+
+// OnlyEncrypts reports whether the codec has the public key alone, and so cannot read what it writes.
+func (b *Codec) OnlyEncrypts() bool { return b.Encrypts() && len(b.keys.Identities) == 0 }
+
+// decodeOutline decodes what is open of a manifest. The error is ErrDamaged when it has no outline.
+func decodeOutline(body []byte, product, id string) (Manifest, error) {
 	began, err := TimeOfID(id)
 	if err != nil {
 		return Manifest{}, err
 	}
-	o, err := store.Get(ctx, key)
-	if err != nil {
-		return Manifest{}, err
-	}
-	line, _, is := cutOutline(o.Body)
+	line, _, is := cutOutline(body)
 	if !is {
-		return Manifest{}, fmt.Errorf("%s: %w: it has no outline", key, ErrDamaged)
+		return Manifest{}, fmt.Errorf("%w: it has no outline", ErrDamaged)
 	}
 	var outline Outline
 	if err := json.Unmarshal(line, &outline); err != nil || outline.Point.IsZero() {
-		return Manifest{}, fmt.Errorf("%s: %w: its outline cannot be parsed", key, ErrDamaged)
+		return Manifest{}, fmt.Errorf("%w: its outline cannot be parsed", ErrDamaged)
 	}
 	return Manifest{ID: id, Product: product, Epoch: outline.Epoch, Started: began, Point: outline.Point,
+		Finished: cmp.Or(outline.Finished, outline.Point), StallMs: outline.StallMs, Totals: outline.Totals,
 		Full: outline.Full, Diverged: outline.Diverged, Timeline: max(outline.Timeline, FirstTimeline), UUID: outline.UUID,
 		GTIDs: outline.GTIDs}, nil
+}
+
+// ownData returns the objects that a sealed, full snapshot wrote. Their checksums are encrypted, but their size is known: the
+// error is ErrDamaged when they are smaller than what was written.
+func ownData(ctx context.Context, store object.Store, m Manifest) ([]object.Entry, error) {
+	prefix := DataPrefix(m.Product, m.ID)
+	entries, err := store.List(ctx, prefix)
+	if err != nil {
+		return nil, err
+	}
+	var size int64
+	for _, e := range entries {
+		size += e.Size
+	}
+	if size == 0 || size < m.Totals.StoredBytes {
+		return nil, fmt.Errorf("%s: objects are missing or cut off, %d bytes are left: %w", prefix, size, ErrDamaged)
+	}
+	return entries, nil
 }
 
 // sealManifest encrypts a manifest and puts its outline before it.
 func sealManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
 	outline, err := json.Marshal(Outline{Sealed: sealedHow, Epoch: m.Epoch, Point: m.Point, Full: m.Full, Diverged: m.Diverged,
+		Finished: m.Finished, StallMs: m.StallMs, Totals: m.Totals,
 		Timeline: m.Timeline, UUID: m.UUID, GTIDs: m.GTIDs})
 	if err != nil {
 		return nil, err

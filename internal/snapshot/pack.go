@@ -168,6 +168,9 @@ func Read(ctx context.Context, store object.Store, codec *Codec, ref Ref) ([]byt
 }
 
 func readSealed(ctx context.Context, store object.Store, ref Ref) ([]byte, error) {
+	if several, ok := store.(*fallbackStore); ok {
+		return several.readSealed(ctx, ref)
+	}
 	sealed, err := store.GetRange(ctx, ref.Key, ref.Offset, ref.Bytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", ref, err)

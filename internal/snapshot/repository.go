@@ -21,11 +21,13 @@ type NamedStore struct {
 }
 
 // Repository is all places where the copies of one product are, the preferred one first. It
-// remembers manifests, which never change.
+// remembers the summaries of manifests, which never change.
 type Repository struct {
 	Product string
 	Places  []NamedStore
 	Codec   *Codec
+	// Warn is told of each damaged or missing object that a reader did without. It may be nil.
+	Warn func(error)
 
 	mu        sync.Mutex
 	known     map[string]map[string]Manifest // by place and ID
@@ -62,7 +64,8 @@ func (d *Repository) List(ctx context.Context) ([]StoredSnapshot, []error) {
 	return all, errs
 }
 
-// ListIn lists one place, and reads only the manifests that are new there.
+// ListIn lists one place, and reads only the manifests that are new there. Like List it returns summaries: manifests without
+// their Tables, and only the outlines of those that are Sealed. Load returns a whole one.
 func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []error) {
 	ids, errs, err := listIDs(ctx, p.Store, d.Product)
 	if err != nil {
@@ -80,9 +83,9 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 	for _, id := range ids {
 		m, known := old[id]
 		if !known {
-			if m, err = Load(ctx, p.Store, d.Codec, d.Product, id); err != nil {
+			if m, err = loadSummary(ctx, p.Store, d.Codec, d.Product, id, id == ids[len(ids)-1]); err != nil {
 				if !expired(ctx, p.Store, d.Product, id, err) {
-					errs = append(errs, err)
+					errs = append(errs, &unreadError{id: id, err: err})
 				}
 				continue
 			}
@@ -139,8 +142,10 @@ func (d *Repository) Find(ctx context.Context, id string, before time.Time) (Nam
 	case id != "" && len(fit) > 1 && fit[0].ID != id:
 		return NamedStore{}, Manifest{}, fmt.Errorf("%w: %q is the beginning of %d names", ErrNoSnapshot, id, len(fit))
 	}
-	found := fit[len(fit)-1]
-	return d.Place(found.Places[0]), found.Manifest, nil
+	for _, err := range errs {
+		d.Tell(err)
+	}
+	return d.Load(ctx, fit[len(fit)-1])
 }
 
 func (d *Repository) none(id string, before time.Time) error {
@@ -153,26 +158,14 @@ func (d *Repository) none(id string, before time.Time) error {
 	return fmt.Errorf("%w: %s has none yet", ErrNoSnapshot, d.Product)
 }
 
+// Only returns a repository of this one place, which reads nothing from the others.
+func (d *Repository) Only(p NamedStore) *Repository {
+	return &Repository{Product: d.Product, Places: []NamedStore{p}, Codec: d.Codec}
+}
+
 // Place is the one of that name; there must be one.
 func (d *Repository) Place(name string) NamedStore {
 	return d.Places[slices.IndexFunc(d.Places, func(p NamedStore) bool { return p.Name == name })]
-}
-
-// NewestByName is what the name of the newest snapshot says, where a machine may store and
-// not read: enough to know that there is one.
-func (d *Repository) NewestByName(ctx context.Context, p NamedStore) []Manifest {
-	ids, _, err := listIDs(ctx, p.Store, d.Product)
-	if err != nil || len(ids) == 0 {
-		return nil
-	}
-	id := ids[len(ids)-1]
-	at, err := TimeOfID(id)
-	if err != nil {
-		return nil
-	}
-	m := Manifest{ID: id, Product: d.Product, Started: at, Point: at, Finished: at, Full: true}
-	_, _ = fmt.Sscanf(id[strings.Index(id, "-e")+2:], "%d", &m.Epoch) // TimeOfID has seen that it is a number
-	return []Manifest{m}
 }
 
 // Drills are the reports of drills in a place, the oldest first.

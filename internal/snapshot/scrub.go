@@ -56,3 +56,22 @@ func Scrub(ctx context.Context, store object.Store, codec *Codec, manifests []Ma
 	}
 	return damages, err
 }
+
+// ScrubListed scrubs a snapshot as a listing returned it, beginning with its manifest. Of a Sealed one it can only compare the size.
+func ScrubListed(ctx context.Context, store object.Store, codec *Codec, listed Manifest) ([]Damage, error) {
+	var m Manifest
+	var err error
+	if listed.Sealed() {
+		_, err = ownData(ctx, store, listed)
+	} else {
+		m, err = Load(ctx, store, codec, listed.Product, listed.ID)
+	}
+	if isDamage(err) {
+		return []Damage{{What: err.Error()}}, nil
+	}
+	if err != nil || listed.Sealed() {
+		return nil, err
+	}
+	damages, err := Scrub(ctx, store, codec, []Manifest{m})
+	return damages[m.ID], err
+}

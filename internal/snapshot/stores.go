@@ -25,7 +25,7 @@ func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	}
 	held, _ := d.List(ctx) // a store that cannot be read is in the survey
 	here, errs := d.ListIn(ctx, p)
-	if len(here) == 0 && len(errs) > 0 {
+	if len(here) == 0 && len(errs) > 0 && !isDamage(errs[0]) {
 		return errs[0]
 	}
 	var all []Manifest
@@ -35,22 +35,48 @@ func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	keep, _ := Keep(policy, all, nil, time.Now())
 	for _, k := range slices.Backward(keep) {
 		h := held[slices.IndexFunc(held, func(h StoredSnapshot) bool { return h.ID == k.ID })]
-		if slices.Contains(h.Places, p.Name) {
+		// Without the identity it is not known what an incremental snapshot consists of.
+		if slices.Contains(h.Places, p.Name) || h.Sealed() && !h.Full || slices.ContainsFunc(errs, unreadOf(h.ID)) {
 			continue
 		}
-		from := d.Place(h.Places[0])
 		began := time.Now()
-		err := Replicate(ctx, from.Store, p.Store, d.Codec, d.Product, h.ID)
+		from, err := d.bring(ctx, h, p)
 		if err == nil {
-			tell(h.ID, from.Name, time.Since(began))
+			tell(h.ID, from, time.Since(began))
 			continue
 		}
-		failed = errors.Join(failed, fmt.Errorf("bring %s from %s: %w", h.ID, from.Name, err))
+		failed = errors.Join(failed, err)
 		if ctx.Err() != nil || errors.Is(err, object.ErrUnavailable) || errors.Is(err, ErrBusy) {
 			break
 		}
 	}
 	return failed
+}
+
+// unreadOf returns a test for the error of a listing which says that this snapshot is there and cannot be read.
+func unreadOf(id string) func(error) bool {
+	return func(err error) bool {
+		unread, ok := errors.AsType[*unreadError](err)
+		return ok && unread.id == id
+	}
+}
+
+// bring copies a snapshot to a place, from the first other one in which it is not damaged.
+func (d *Repository) bring(ctx context.Context, s StoredSnapshot, to NamedStore) (from string, failed error) {
+	for _, from := range s.Places {
+		err := Replicate(ctx, d.Place(from).Store, to.Store, d.Codec, d.Product, s.ID)
+		if err == nil {
+			if failed != nil {
+				d.Tell(fmt.Errorf("%w; it was read from store %s", failed, from))
+			}
+			return from, nil
+		}
+		failed = errors.Join(failed, fmt.Errorf("bring %s from %s: %w", s.ID, from, err))
+		if !isDamage(err) {
+			break
+		}
+	}
+	return "", failed
 }
 
 // Replicate brings a snapshot from one store to another, the manifest last. Objects that
@@ -87,18 +113,41 @@ func replicate(ctx context.Context, from, to object.Store, codec *Codec, product
 		return err
 	}
 	m, err := Load(ctx, from, codec, product, id)
-	if err != nil {
-		return err
+	switch {
+	case errors.Is(err, ErrSealed):
+		err = copySealed(ctx, from, to, manifest.Body, product, id)
+	case err == nil:
+		var catalog Catalog
+		if catalog, err = LoadCatalog(ctx, from, codec, m); err != nil {
+			return asDamage(err)
+		}
+		err = copyObjects(ctx, from, to, product, refsOf(m, catalog))
 	}
-	catalog, err := LoadCatalog(ctx, from, codec, m)
 	if err != nil {
-		return asDamage(err)
-	}
-	if err := copyObjects(ctx, from, to, product, refsOf(m, catalog)); err != nil {
 		return err
 	}
 	_, err = putOnce(ctx, to, key, manifest.Body)
 	return err
+}
+
+// copySealed copies the data of a full snapshot that cannot be decrypted here. No checksum is compared on the way.
+func copySealed(ctx context.Context, from, to object.Store, manifest []byte, product, id string) error {
+	m, err := decodeOutline(manifest, product, id)
+	if err != nil {
+		return err
+	}
+	if !m.Full {
+		return fmt.Errorf("it refers to other snapshots: %w", ErrSealed)
+	}
+	entries, err := ownData(ctx, from, m)
+	if err != nil {
+		return err
+	}
+	spans := map[string][]span{}
+	for _, e := range entries {
+		spans[e.Key] = nil
+	}
+	return copyMissing(ctx, from, to, product, spans, nil)
 }
 
 // asDamage says of something that a snapshot refers to and is not there that this is damage.
@@ -111,6 +160,15 @@ func asDamage(err error) error {
 
 // copyObjects copies the objects that hold the pieces, if they are not there yet.
 func copyObjects(ctx context.Context, from, to object.Store, product string, refs []Ref) error {
+	spans := map[string][]span{}
+	for _, s := range spansOf(refs) {
+		spans[s.key] = append(spans[s.key], s)
+	}
+	return copyMissing(ctx, from, to, product, spans, refs)
+}
+
+// copyMissing copies the objects whose keys are in spans, and compares the pieces that their spans name.
+func copyMissing(ctx context.Context, from, to object.Store, product string, spans map[string][]span, refs []Ref) error {
 	ours, err := sizesIn(ctx, from, product)
 	if err != nil {
 		return err
@@ -118,10 +176,6 @@ func copyObjects(ctx context.Context, from, to object.Store, product string, ref
 	theirs, err := sizesIn(ctx, to, product)
 	if err != nil {
 		return err
-	}
-	spans := map[string][]span{}
-	for _, s := range spansOf(refs) {
-		spans[s.key] = append(spans[s.key], s)
 	}
 	for key := range spans {
 		if _, is := ours[key]; !is {

@@ -103,12 +103,13 @@ func (s *sweeping) run(ctx context.Context) error {
 		return fmt.Errorf("another clean-up of the store is running: %w", ErrBusy)
 	}
 	ids, bad := idsOf(entries, s.Product)
-	manifests, unread := loadAll(ctx, s.Store, s.Codec, s.Product, ids)
-	outlined, unread := s.outlines(ctx, unread)
+	manifests, unread := loadAll(ids, func(id string) (Manifest, error) {
+		return loadSummary(ctx, s.Store, s.Codec, s.Product, id, id == ids[len(ids)-1])
+	})
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	manifests, bad = append(manifests, outlined...), append(bad, unread...)
+	bad = append(bad, unread...)
 	expired := s.decide(manifests, readersOf(live))
 	view := sweepView{product: s.Product, entries: entries, now: now, grace: s.Grace, binlog: s.Binlog, expired: expired,
 		marked: map[string]bool{}}
@@ -140,32 +141,22 @@ func (s *sweeping) run(ctx context.Context) error {
 	return s.sweep(ctx, view)
 }
 
-// outlines are of the snapshots that are encrypted, on a machine that can open none.
-func (s *sweeping) outlines(ctx context.Context, unread []error) (outlined []Manifest, still []error) {
-	for _, err := range unread {
-		var of *unreadError
-		if !errors.As(err, &of) || !errors.Is(err, ErrSealed) {
-			still = append(still, err)
-		} else if m, err := LoadOutline(ctx, s.Store, s.Product, of.id); err != nil {
-			still = append(still, err)
-		} else {
-			outlined = append(outlined, m)
-		}
-	}
-	return outlined, still
-}
-
-// mark marks what a snapshot refers to. If only its outline can be read, a full snapshot marks everything that it wrote;
-// for an incremental one this is not known.
+// mark marks what a snapshot refers to. If only its outline can be read, a full snapshot marks everything that it wrote, and
+// an incremental one all data that was there before it, by name or by the store's clock.
 func (s *sweeping) mark(ctx context.Context, m Manifest, view sweepView) error {
-	if m.Format > 0 {
+	if !m.Sealed() {
 		return s.Marks.add(ctx, s.Store, s.Codec, m, view.marked)
 	}
-	if !m.Full {
-		return fmt.Errorf("%s refers to other snapshots, and this program cannot read to which: %w", ManifestKey(s.Product, m.ID), ErrSealed)
+	own := DataPrefix(s.Product, m.ID)
+	var written time.Time
+	if at := slices.IndexFunc(view.entries, func(e object.Entry) bool { return e.Key == ManifestKey(s.Product, m.ID) }); at >= 0 {
+		written = view.entries[at].Modified
 	}
 	for _, e := range view.entries {
-		if strings.HasPrefix(e.Key, DataPrefix(s.Product, m.ID)) {
+		if !strings.HasPrefix(e.Key, Prefix(s.Product)+"data/") {
+			continue
+		}
+		if strings.HasPrefix(e.Key, own) || !m.Full && (e.Key < own || !e.Modified.After(written)) {
 			view.marked[e.Key] = true
 		}
 	}

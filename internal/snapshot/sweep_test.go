@@ -477,10 +477,16 @@ func TestASweepWithoutIdentity(t *testing.T) {
 		report, err = Sweep(b.t.Context(), r)
 		require.NoError(t, err)
 		assert.Empty(t, report.Held, "it has expired")
-		b.take(makeCopy{parent: &last, changed: map[int]string{2: "two"}})
+		part := b.take(makeCopy{parent: &last, changed: map[int]string{2: "two"}})
+		time.Sleep(time.Hour)
+		between := b.full()
+		time.Sleep(40 * 24 * time.Hour)
+		b.full()
+		r.Drilled = map[string]time.Time{part.ID: time.Now()}
 		report, err = Sweep(b.t.Context(), r)
 		require.NoError(t, err)
-		assert.Contains(t, report.Held, "not all")
+		assert.Equal(t, []string{last.ID, between.ID}, report.Expired)
+		assert.Empty(t, b.keys("data/"+between.ID), "it came later, so the incremental one does not refer to it")
 		b.everythingListedIsWhole()
 	})
 }

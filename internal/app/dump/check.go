@@ -33,12 +33,31 @@ func (s *Setup) Check(ctx context.Context) (problems []string) {
 		}
 		cancel()
 	}
-	if s.cfg.Drill.Every > 0 {
+	if _, err := newCodec(s.cfg.Encryption.Recipients, s.cfg.Encryption.Identity); err != nil {
+		problems = append(problems, err.Error())
+	}
+	if s.cfg.Drill.Every > 0 && s.lacksIdentity() {
+		problems = append(problems, "drill: a drill must decrypt the backups: set encryption.identity, or remove drill.every and "+
+			"run \"failoverd backup drill --identity FILE\" on a machine that has the identity")
+	} else if s.cfg.Drill.Every > 0 {
 		if err := s.checkDrillServer(ctx); err != nil {
 			problems = append(problems, fmt.Sprintf("drill: %v", err))
 		}
 	}
 	return problems
+}
+
+// Limits returns a message for each thing that the service cannot do as it is configured, though nothing is wrong.
+func (s *Setup) Limits() []string {
+	if !s.lacksIdentity() {
+		return nil
+	}
+	return []string{"encryption.identity is not set: every snapshot is a full one, no drill can run here, and scrubs compare only " +
+		"the size of a snapshot"}
+}
+
+func (s *Setup) lacksIdentity() bool {
+	return len(s.cfg.Encryption.Recipients) > 0 && s.cfg.Encryption.Identity == ""
 }
 
 // checkDrillServer starts an empty MySQL server in the directory for drills, and removes it again.

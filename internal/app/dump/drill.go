@@ -9,10 +9,12 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/owned"
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/changes"
 	source "github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
@@ -30,7 +32,8 @@ func DrillServers(cfg *config.Dump, o DrillOptions) (restore.Scratch, error) {
 		Target: func(server mysql.Config) (restore.Target, error) {
 			return load.New(server, load.Options{Workers: 4, Settle: true})
 		},
-		Source: func(server mysql.Config) (snapshot.Source, error) { return source.New(server), nil }}
+		Source: func(server mysql.Config) (snapshot.Source, error) { return source.New(server), nil },
+		Player: func(server mysql.Config) binlog.Player { return changes.NewPlayer(server) }}
 	if cfg != nil {
 		s.Dir, s.Mysqld = cmp.Or(o.Dir, cfg.Drill.Dir), cmp.Or(o.Mysqld, cfg.Drill.Mysqld)
 	}

@@ -73,8 +73,9 @@ func (s *Setup) NewService() (*backup.Service, error) {
 	}
 	server, binlog := source.New(s.server), changes.NewReader(s.server)
 	runner := &backup.Runner{
-		Repository: &snapshot.Repository{Product: cfg.Product, Places: s.stores, Codec: codec},
-		Server:     cfg.Server.Name, Source: server, Changes: binlog, Log: binlog,
+		Repository: &snapshot.Repository{Product: cfg.Product, Places: s.stores, Codec: codec,
+			Warn: func(err error) { s.Log.Warn("a stored object cannot be read", "error", err) }},
+		Server: cfg.Server.Name, Source: server, Changes: binlog, Log: binlog,
 		Lock:    server.Lock,
 		Scratch: drills, Restore: s.autoRestore,
 		Workers: cfg.Workers, BytesPerSecond: cfg.BytesPerSecond, Retention: snapshot.Retention(cfg.Retention),

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
@@ -21,6 +22,8 @@ type Scratch struct {
 	// Target and Source are the adapters that fill and read a server.
 	Target func(mysql.Config) (restore.Target, error)
 	Source func(mysql.Config) (snapshot.Source, error)
+	// Player returns the adapter that replays a binary log into a server.
+	Player func(mysql.Config) binlog.Player
 	// From is the host:port that the restored server replicates from, empty for nothing,
 	// as Replication.
 	From        string
@@ -55,6 +58,7 @@ const joining = time.Minute
 
 func (r rehearsal) Target() (restore.Target, error)  { return r.Scratch.Target(r.server.Config()) }
 func (r rehearsal) Source() (snapshot.Source, error) { return r.Scratch.Source(r.server.Config()) }
+func (r rehearsal) Player() binlog.Player            { return r.Scratch.Player(r.server.Config()) }
 func (r rehearsal) DrillAccounts() []string          { return []string{r.server.Own()} }
 
 func (r rehearsal) Join(ctx context.Context) (string, error) {

@@ -1,5 +1,5 @@
 // Package restore restores backups. Choose picks the snapshot, its store and the binary log to replay, which gives
-// point-in-time recovery. Choice.Restore restores them into a server. Choice.Drill tests a snapshot: it restores it into a
+// point-in-time recovery. Choice.Restore restores them into a server. Drills.Run tests a backup: it restores it into a
 // temporary server and compares the result with the backup.
 package restore
 
@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -57,17 +56,6 @@ type Choice struct {
 
 // Release ends the lease that keeps the snapshot from being pruned, if Choose took one.
 func (c Choice) Release() { c.lease.End() }
-
-// Drill calls the function Drill for the chosen snapshot, on a server that scratch starts. A lease prevents pruning meanwhile.
-func (c Choice) Drill(ctx context.Context, scratch Scratch, workers int, progress func(Progress)) (snapshot.DrillReport, error) {
-	lease, err := snapshot.Hold(ctx, c.From.Store, c.Manifest.Product, c.Manifest.ID, "drill")
-	if errors.Is(err, object.ErrNotFound) {
-		return snapshot.DrillReport{}, err
-	}
-	defer lease.End() // nil if no lease could be taken; at worst, a prune then makes the drill fail
-	return Drill(ctx, DrillRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Scratch: scratch, Workers: workers,
-		Progress: progress})
-}
 
 // ErrDiverged means that a snapshot holds transactions that a later failover lost, so that the current master lacks them.
 var ErrDiverged = errors.New("it holds transactions that no surviving server has")
@@ -153,7 +141,10 @@ func (s *choosing) snapshot(ctx context.Context) (from snapshot.NamedStore, m sn
 	}
 	for _, h := range slices.Backward(s.held) {
 		if s.precedes(h.Manifest) && (s.Fits == nil || s.Fits(h.Manifest)) {
-			return s.repository.Find(ctx, h.ID, time.Time{})
+			if from, m, err = s.repository.Find(ctx, h.ID, time.Time{}); !errors.Is(err, snapshot.ErrDamaged) {
+				return from, m, err
+			}
+			s.repository.Tell(fmt.Errorf("%w; an older snapshot is tried", err)) // a listing does not read all of a manifest
 		}
 	}
 	if !s.ToGTIDs.Empty() && len(s.held) > 0 {

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
 // Scratch is a factory of temporary, empty MySQL servers for drills (test restores).
@@ -24,6 +26,8 @@ type DrillServer interface {
 	// Target loads a snapshot into the server, and Source reads the data back.
 	Target() (Target, error)
 	Source() (snapshot.Source, error)
+	// Player replays the stored binary log into the server.
+	Player() binlog.Player
 	// DrillAccounts returns the accounts, as user@host, that exist only for the drill.
 	DrillAccounts() []string
 	// Recompute computes the stored generated columns again with these settings, and returns those whose values differ.
@@ -44,18 +48,52 @@ type DrillRequest struct {
 	Store    object.Store
 	Codec    *snapshot.Codec
 	Manifest snapshot.Manifest
+	// History is the binary log to replay after the snapshot, nil for none.
+	History  *binlog.History
 	Scratch  Scratch
 	Workers  int
 	Progress func(Progress) // may be nil
+
+	storeName string
+	refusal   error // why a restore would be refused
 }
 
-// Drill restores a snapshot into a temporary server, checks its rows, definitions, accounts and GTIDs, and tests replication.
+// Drills runs drills on the backups of a repository.
+type Drills struct {
+	Repository *snapshot.Repository
+	Scratch    Scratch
+	Workers    int
+	Progress   func(Progress) // may be nil
+}
+
+// Run drills what a restore would use: the newest snapshot and the binary log after it, or else the named snapshot alone. If
+// a restore would be refused, the drill fails, and still tests the snapshot. The report is empty when there is no snapshot.
+func (d Drills) Run(ctx context.Context, name string) (snapshot.DrillReport, error) {
+	c, err := Choose(ctx, d.Repository, Wanted{Snapshot: name, SnapshotOnly: name != "", IncludeDiverged: name != "", LeasePurpose: "drill"})
+	defer c.Release()
+	if c.Manifest.ID == "" || ctx.Err() != nil {
+		return snapshot.DrillReport{}, cmp.Or(err, context.Cause(ctx))
+	}
+	req := DrillRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Scratch: d.Scratch, Workers: d.Workers,
+		Progress: d.Progress, storeName: c.From.Name, refusal: err}
+	if err == nil {
+		req.History = c.History
+	}
+	return Drill(ctx, req)
+}
+
+// Drill restores a snapshot into a temporary server, checks its rows, definitions, accounts and GTIDs, replays the binary
+// log, and tests replication.
 // Failed checks go into the report, which is saved in the store. An error means that the drill was interrupted or the save failed.
 func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) {
 	d := &drill{DrillRequest: req, report: snapshot.DrillReport{
 		Product: req.Manifest.Product, Snapshot: req.Manifest.ID, Started: time.Now(), GTIDs: req.Manifest.GTIDs,
-		RPOSeconds: time.Since(req.Manifest.Point).Seconds(),
+		RPOSeconds: time.Since(req.Manifest.Point).Seconds(), Store: req.storeName,
 	}}
+	if req.refusal != nil {
+		d.fail("a restore is refused: %s", req.refusal)
+		d.report.LogFailed = true
+	}
 	err := d.run(ctx)
 	d.report.Finished = time.Now()
 	if err != nil {
@@ -63,6 +101,13 @@ func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) 
 			return d.report, context.Cause(ctx)
 		}
 		d.fail("%s", err)
+	}
+	bypassed := snapshot.Bypassed(req.Store)
+	if req.History != nil {
+		bypassed = append(bypassed, req.History.Skipped...)
+	}
+	for _, damage := range bypassed {
+		d.report.Notes = append(d.report.Notes, snapshot.Note{Text: damage.Error()})
 	}
 	d.report.Passed = len(d.report.Failed) == 0
 	text, err := json.MarshalIndent(d.report, "", "  ")
@@ -97,7 +142,7 @@ func (d *drill) timed(name string, do func() error) error {
 	return err
 }
 
-// run goes through the phases of a drill: start a server, restore, verify, and test replication.
+// run goes through the phases of a drill: start a server, restore, verify, replay, and test replication.
 func (d *drill) run(ctx context.Context) (err error) {
 	p, err := readMetadata(ctx, d.Store, d.Codec, d.Manifest, nil)
 	if err != nil {
@@ -125,6 +170,12 @@ func (d *drill) run(ctx context.Context) (err error) {
 		return err
 	}); err != nil {
 		return fmt.Errorf("read the restored server: %w", err)
+	}
+	if d.History != nil {
+		if err := d.replay(ctx, server); err != nil {
+			d.report.LogFailed = true
+			return fmt.Errorf("replay the binary log: %w", err)
+		}
 	}
 	return d.timed("join", func() error {
 		seen, err := server.Join(ctx)
@@ -165,6 +216,33 @@ func (d *drill) restore(ctx context.Context, server DrillServer) error {
 	}
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
+	}
+	return nil
+}
+
+// replay replays the stored binary log, and compares the server's GTIDs with those of the snapshot and the log. No checksum
+// of the rows at that moment exists, but the applier stops at a row that it does not find.
+func (d *drill) replay(ctx context.Context, server DrillServer) error {
+	if d.Progress != nil {
+		d.Progress(Progress{Phase: PhaseReplay})
+	}
+	began := time.Now()
+	if err := d.timed(PhaseReplay, func() error { return server.Player().Play(ctx, d.Manifest.GTIDs, d.History) }); err != nil {
+		return err
+	}
+	d.report.RTOSeconds += time.Since(began).Seconds()
+	d.report.Replayed, d.report.ReplayedUntil = d.History.GTIDs.Count(), d.History.Last
+	source, err := server.Source()
+	if err != nil {
+		return err
+	}
+	point, err := source.Open(ctx, 1)
+	if err != nil {
+		return err
+	}
+	defer point.Close()
+	if executed, want := point.About().GTIDs, d.Manifest.GTIDs.Union(d.History.GTIDs); !executed.Equal(want) {
+		d.fail("after the replay the executed transactions are %s, should be %s", executed, want)
 	}
 	return nil
 }

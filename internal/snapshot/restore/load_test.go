@@ -17,6 +17,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
@@ -31,6 +32,7 @@ type pretender struct {
 	loads    int
 	meddle   func() // before it is read back
 	joinErr  error
+	player   *fakePlayer
 }
 
 func (p *pretender) Begin(_ context.Context, job Job) (Checkpoint, error) {
@@ -104,6 +106,7 @@ type rehearsedOn struct{ *pretender }
 
 func (r rehearsedOn) Target() (Target, error)                                        { return r.pretender, nil }
 func (r rehearsedOn) Source() (snapshot.Source, error)                               { return r, nil }
+func (r rehearsedOn) Player() binlog.Player                                          { r.player.server = r.pretender; return r.player }
 func (r rehearsedOn) DrillAccounts() []string                                        { return nil }
 func (r rehearsedOn) Join(context.Context) (string, error)                           { return "a row", r.joinErr }
 func (r rehearsedOn) Recompute(context.Context, map[string]string) ([]string, error) { return nil, nil }

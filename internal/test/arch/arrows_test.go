@@ -60,7 +60,7 @@ var arrows = map[string][]string{
 	"mysql/dump":     {"topology", "snapshot", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc"},
 	"mysql/load":     {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc"},
 	"mysql/changes":  {"topology", "snapshot", "snapshot/binlog", "mysql", "mysql/conn", "mysql/jsondoc"},
-	"mysql/scratch":  {"topology", "snapshot", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext"},
+	"mysql/scratch":  {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext"},
 	"mysql/checksum": {"topology", "verify", "mysql", "mysql/conn", "mysql/sqltext"},
 	"cluster":        {"pki", "host/stall"},
 
@@ -82,7 +82,7 @@ var arrows = map[string][]string{
 	"app": {"api", "host/config", "host/textfile", "mysql", "mysql/doctor", "object", "object/s3"},
 	"app/dump": {"app", "api", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",
 		"mysql/conn", "mysql/dump",
-		"mysql/load", "mysql/scratch", "object/s3", "pki", "promote", "snapshot", "snapshot/restore"},
+		"mysql/load", "mysql/scratch", "object/s3", "pki", "promote", "snapshot", "snapshot/binlog", "snapshot/restore"},
 	"app/enroll": {"deploy", "api", "app", "app/serve", "follow/proxy", "journal", "mysql/conn", "mysql/dump", "mysql/local",
 		"object/s3", "pki",
 		"publish", "topology"},

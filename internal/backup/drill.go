@@ -1,0 +1,93 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// testBackups runs drills and scrubs when they are due. A scrub that was due before the service started is skipped.
+func (s *Service) testBackups(ctx context.Context) {
+	scrubbed := time.Now()
+	for ; ctx.Err() == nil; retry.Sleep(ctx, 10*beat) {
+		now := time.Now()
+		if s.config.ScrubEvery > 0 && scrubbed.Before(Slot(s.config.Product+"/scrub", s.config.ScrubEvery, now)) && s.wait() == "" {
+			scrubbed = now
+			s.scrub(ctx)
+		}
+		if s.drillDue(now) {
+			s.drill(ctx)
+		}
+	}
+}
+
+func (s *Service) drillDue(now time.Time) bool {
+	if s.config.DrillEvery <= 0 || s.wait() != "" {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.survey.Newest == nil {
+		return false
+	}
+	return s.survey.Drill == nil || s.survey.Drill.At.Before(Slot(s.config.Product+"/drill", s.config.DrillEvery, now))
+}
+
+// drill runs a test restore. A drill that could not run counts as failed.
+func (s *Service) drill(ctx context.Context) {
+	s.set(func() { s.drilling = true })
+	defer s.set(func() { s.drilling = false })
+	began := time.Now()
+	s.config.Logger.Info("drill begun")
+	note, err := s.config.Work.Drill(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	if err != nil {
+		note = wire.DrillNote{At: began, Why: err.Error(), TookMs: time.Since(began).Milliseconds()}
+	}
+	s.set(func() { s.survey.Drill = &note })
+	s.note(EventOfDrill(note))
+	if !note.Passed {
+		s.config.Logger.Error("drill failed", "snapshot", note.Snapshot, "why", note.Why)
+		return
+	}
+	s.config.Logger.Info("drill passed", "snapshot", note.Snapshot, "took", time.Duration(note.TookMs)*time.Millisecond, "restore",
+		time.Duration(note.RestoreMs)*time.Millisecond)
+}
+
+// Drill implements Operations.
+func (c *Runner) Drill(ctx context.Context) (wire.DrillNote, error) {
+	report, err := restore.Drills{Repository: c.Repository, Scratch: c.Scratch, Workers: c.Workers}.Run(ctx, "")
+	if report.LogFailed && ctx.Err() == nil {
+		for _, p := range c.Repository.Places {
+			c.noteLogDamage(p.Name, errors.New("the last drill could not replay the binary log"))
+		}
+	}
+	return NoteOfDrill(report), err
+}
+
+// NoteOfDrill returns the summary of a drill report that is sent to the watchers.
+func NoteOfDrill(r snapshot.DrillReport) wire.DrillNote {
+	return wire.DrillNote{ID: r.Snapshot, Snapshot: r.Snapshot, At: r.Finished, Passed: r.Passed, Why: strings.Join(r.Failed, "; "),
+		TookMs: r.Finished.Sub(r.Started).Milliseconds(), RestoreMs: int64(r.RTOSeconds * 1000), BytesPerSecond: int64(r.BytesPerSecond)}
+}
+
+// EventOfDrill returns the history entry for a drill.
+func EventOfDrill(n wire.DrillNote) wire.Event {
+	e := wire.Event{What: "drill", Outcome: "done", Ms: n.TookMs}
+	if n.Snapshot != "" {
+		e.Why = fmt.Sprintf("%s was restored in %s", n.Snapshot, (time.Duration(n.RestoreMs) * time.Millisecond).Round(100*time.Millisecond))
+	}
+	if !n.Passed {
+		e.Outcome, e.Why = "failed: "+n.Why, n.Snapshot
+	}
+	return e
+}

@@ -1,0 +1,94 @@
+package backup
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"filippo.io/age"
+	"github.com/hashicorp/go-hclog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/test/objecttest"
+)
+
+// scrubbed returns a runner over stores with a long binary log before the newest snapshot and a short one after it, and the
+// keys of the segments in the first store.
+func scrubbed(t *testing.T, l *life) (runner *Runner, near *objecttest.Memory, segments []string) {
+	t.Helper()
+	l.write(100)
+	l.ship()
+	l.snapshot()
+	l.write(6)
+	l.ship()
+	near = l.writer.Places[0].Store.(*objecttest.Memory)
+	ids, err := binlog.Segments(t.Context(), near, "shop")
+	require.NoError(t, err)
+	for _, id := range ids {
+		segments = append(segments, id.Key("shop"))
+	}
+	return &Runner{Repository: l.writer, Logger: hclog.NewNullLogger()}, near, segments
+}
+
+func spoil(t *testing.T, store object.Store, key string) {
+	t.Helper()
+	o, err := store.Get(t.Context(), key)
+	require.NoError(t, err)
+	_, err = store.Put(t.Context(), key, o.Body[:len(o.Body)-5], object.Always)
+	require.NoError(t, err)
+}
+
+func TestDamageAfterTheNewestSnapshotHoldsTheRecoveryPointBack(t *testing.T) {
+	identity, err := age.GenerateX25519Identity()
+	require.NoError(t, err)
+	public, err := snapshot.NewEncryptedCodec(snapshot.EncryptionKeys{Recipients: []age.Recipient{identity.Recipient()}})
+	require.NoError(t, err)
+	for name, l := range map[string]*life{"not encrypted": plainLife(t, 1), "with the public key alone": newLife(t, 1, public, public)} {
+		runner, near, segments := scrubbed(t, l)
+		spoil(t, near, segments[len(segments)-2])
+		assert.Empty(t, runner.Survey(t.Context()).Bases["near"].Damage, name)
+		require.ErrorContains(t, runner.Scrub(t.Context()), "store near: segment "+segments[len(segments)-2], name)
+		assert.Contains(t, runner.Survey(t.Context()).Bases["near"].Damage, segments[len(segments)-2], name)
+	}
+}
+
+func TestScrubsReadTheOlderLogInTurn(t *testing.T) {
+	runner, near, segments := scrubbed(t, plainLife(t, 1))
+	require.NoError(t, runner.Scrub(t.Context()))
+	spoil(t, near, segments[2])
+	var reads atomic.Int64
+	near.Inject(func(_ context.Context, call objecttest.Call) objecttest.Fault {
+		if strings.HasPrefix(call.Key, binlog.SegmentPrefix("shop")+"0") {
+			reads.Add(1)
+		}
+		return objecttest.Fault{}
+	})
+	found := 0
+	for range scrubRounds {
+		if err := runner.Scrub(t.Context()); err != nil {
+			assert.ErrorContains(t, err, segments[2])
+			found++
+		}
+	}
+	assert.Equal(t, 1, found)
+	assert.Less(t, reads.Load(), int64(len(segments)*scrubRounds/2))
+	assert.Empty(t, runner.Survey(t.Context()).Bases["near"].Damage, "a restore of the newest snapshot does not need it")
+
+	require.NoError(t, near.Delete(t.Context(), segments[4]))
+	assert.ErrorContains(t, runner.Scrub(t.Context()), "segments 5 to 5 of the binary log are missing")
+}
+
+func TestADamagedSnapshotIsFollowedByAFullOne(t *testing.T) {
+	runner, near, _ := scrubbed(t, plainLife(t, 1))
+	listed, _ := runner.Repository.ListIn(t.Context(), runner.Repository.Places[0])
+	require.NotNil(t, runner.parentIn(listed))
+	spoil(t, near, listed[len(listed)-1].Catalog.Key)
+	require.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+listed[len(listed)-1].ID)
+	assert.Nil(t, runner.parentIn(listed))
+	assert.NotEmpty(t, runner.Survey(t.Context()).Bases["near"].Damage)
+}

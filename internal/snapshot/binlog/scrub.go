@@ -1,0 +1,73 @@
+package binlog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// scrubAhead is how many segments are read at once. One takes up to 16 MiB, by default, and as much again while it is opened.
+const scrubAhead = 2
+
+// Scrubbed says what was found of the segments in a store.
+type Scrubbed struct {
+	// Read segments were compared with their checksums. Sealed ones were not: a release before 0.3.0 encrypted them, and
+	// the identity is missing.
+	Read, Sealed int
+	// Last is the highest number of a segment in the store, by timeline.
+	Last map[uint64]uint64
+	// Damages name each segment that is not what was written, and each run of missing ones.
+	Damages []error
+}
+
+// Scrub looks for missing segments among all that a store keeps, and reads those that due selects. The error says why not all
+// of them could be looked at.
+func Scrub(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, due func(SegmentID) bool) (Scrubbed, error) {
+	ids, err := Segments(ctx, store, product)
+	if err != nil {
+		return Scrubbed{}, err
+	}
+	found := Scrubbed{Last: map[uint64]uint64{}}
+	for _, id := range ids {
+		last, follows := found.Last[id.Timeline]
+		if follows && id.Seq > last+1 {
+			found.Damages = append(found.Damages, fmt.Errorf("segments %d to %d of the binary log are missing before %s", last+1, id.Seq-1,
+				id.Key(product)))
+		}
+		found.Last[id.Timeline] = max(last, id.Seq)
+	}
+	ids = slices.DeleteFunc(ids, func(id SegmentID) bool { return !due(id) })
+	errs := make([]error, len(ids))
+	group, reading := errgroup.WithContext(ctx)
+	group.SetLimit(scrubAhead)
+	for i, id := range ids {
+		group.Go(func() error {
+			if _, errs[i] = GetHeader(reading, store, codec, product, id); unreadable(errs[i]) {
+				return nil
+			}
+			return errs[i]
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return found, err
+	}
+	for _, err := range errs {
+		switch {
+		case errors.Is(err, object.ErrNotFound): // it was listed, so it has expired meanwhile
+		case errors.Is(err, snapshot.ErrSealed):
+			found.Sealed++
+		case err != nil:
+			found.Damages = append(found.Damages, err)
+			fallthrough
+		default:
+			found.Read++
+		}
+	}
+	return found, nil
+}

@@ -1,0 +1,109 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/failoverd/failoverd/internal/object"
+)
+
+// Load returns the whole manifest of a listed snapshot, from the first place where it can be read, and the store to read the
+// snapshot from. Read takes a piece that is damaged or missing in that store from the next one, and tells Warn.
+func (d *Repository) Load(ctx context.Context, s StoredSnapshot) (NamedStore, Manifest, error) {
+	var failures []error
+	for _, name := range s.Places {
+		p := d.Place(name)
+		m, err := Load(ctx, p.Store, d.Codec, d.Product, s.ID)
+		if err != nil {
+			failures = append(failures, fmt.Errorf("store %s: %w", name, err))
+			continue
+		}
+		m.Diverged = s.Diverged // the listing knows what has diverged since
+		if len(d.Places) == 1 {
+			return p, m, nil
+		}
+		others := slices.DeleteFunc(slices.Clone(d.Places), func(other NamedStore) bool { return other.Name == name })
+		store := &fallbackStore{Store: p.Store, warn: d.Tell, order: append([]NamedStore{p}, others...), told: map[string]bool{}}
+		for _, failure := range failures {
+			store.bypass(failure.Error(), failure, name)
+		}
+		return NamedStore{Name: name, Store: store}, m, nil
+	}
+	return NamedStore{}, Manifest{}, errors.Join(failures...)
+}
+
+// Tell passes damage that a reader did without on to Warn.
+func (d *Repository) Tell(err error) {
+	if d.Warn != nil {
+		d.Warn(err)
+	}
+}
+
+// Bypassed returns what could not be read from a store that Repository.Load returned, and came from another one.
+func Bypassed(store object.Store) []error {
+	f, ok := store.(*fallbackStore)
+	if !ok {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.bypassed)
+}
+
+// fallbackStore is one store for all purposes but Read, for which the other stores stand in. All hold the same bytes.
+type fallbackStore struct {
+	object.Store
+	warn func(error)
+
+	mu       sync.Mutex
+	order    []NamedStore
+	told     map[string]bool
+	bypassed []error
+}
+
+// readSealed returns a piece from the first store in which it is whole. The error names every store and what is wrong there.
+func (f *fallbackStore) readSealed(ctx context.Context, ref Ref) ([]byte, error) {
+	f.mu.Lock()
+	order := slices.Clone(f.order)
+	f.mu.Unlock()
+	var failures []error
+	for _, p := range order {
+		sealed, err := readSealed(ctx, p.Store, ref)
+		if err == nil {
+			for i, failure := range failures {
+				f.bypass(order[i].Name+" "+ref.Key, failure, p.Name)
+			}
+			return sealed, nil
+		}
+		if ctx.Err() != nil {
+			return nil, err
+		}
+		if !isDamage(err) {
+			f.askLast(p) // else each piece would wait for its timeout
+		}
+		failures = append(failures, fmt.Errorf("store %s: %w", p.Name, err))
+	}
+	return nil, errors.Join(failures...)
+}
+
+func (f *fallbackStore) askLast(p NamedStore) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.order = append(slices.DeleteFunc(f.order, func(other NamedStore) bool { return other.Name == p.Name }), p)
+}
+
+// bypass tells of a failure that the store named instead made up for, once for each subject.
+func (f *fallbackStore) bypass(subject string, failure error, instead string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.told[subject] {
+		return
+	}
+	f.told[subject] = true
+	err := fmt.Errorf("%w; it was read from store %s", failure, instead)
+	f.bypassed = append(f.bypassed, err)
+	f.warn(err)
+}

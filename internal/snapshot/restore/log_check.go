@@ -1,0 +1,24 @@
+package restore
+
+import (
+	"context"
+	"errors"
+
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+)
+
+// CheckLog reads the binary log after the newest snapshot of one store, as a restore from that store alone would. broken says why
+// such a restore would be refused. It is nil too where the store has no snapshot that can be read here.
+func CheckLog(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore) (broken, err error) {
+	c, err := Choose(ctx, repository.Only(p), Wanted{})
+	switch {
+	case errors.Is(err, snapshot.ErrSealed), errors.Is(err, snapshot.ErrNoSnapshot):
+		return nil, nil
+	case c.Manifest.ID == "":
+	case errors.Is(err, binlog.ErrHistory), errors.Is(err, snapshot.ErrDamaged), errors.Is(err, object.ErrNotFound):
+		return err, nil
+	}
+	return nil, err
+}

@@ -1,0 +1,57 @@
+package snapshot
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/object"
+)
+
+// loadSummary reads what a listing needs of a manifest: all but its Tables, which are megabytes for thousands of tables. Of one
+// that the codec cannot decrypt it returns the outline. It parses and checks the tables only if thorough is set.
+func loadSummary(ctx context.Context, store object.Store, codec *Codec, product, id string, thorough bool) (Manifest, error) {
+	key := ManifestKey(product, id)
+	o, err := store.Get(ctx, key)
+	if err != nil {
+		return Manifest{}, err
+	}
+	if !thorough {
+		if m, ok := decodeSummary(codec, o.Body, product, id); ok {
+			return m, nil
+		}
+	}
+	m, err := decodeManifest(codec, o.Body)
+	if errors.Is(err, ErrSealed) {
+		m, err = decodeOutline(o.Body, product, id)
+	} else if err == nil {
+		err = m.check(product, id)
+	}
+	if err != nil {
+		return Manifest{}, fmt.Errorf("%s: %w", key, err)
+	}
+	m.Tables = nil
+	return m, nil
+}
+
+// decodeSummary decodes a manifest without parsing its tables. PutManifest indents its JSON, and no string of JSON holds a line
+// break: so two lines mark where they begin and end. ok is false for anything else, of which decodeManifest tells the fault.
+func decodeSummary(codec *Codec, body []byte, product, id string) (m Manifest, ok bool) {
+	if _, sealed, is := cutOutline(body); is {
+		var err error
+		if body, err = codec.Open(sealed); err != nil {
+			return Manifest{}, false
+		}
+	}
+	head, rest, begins := bytes.Cut(body, []byte("\n \"tables\": [\n"))
+	_, tail, ends := bytes.Cut(rest, []byte("\n ]"))
+	if !begins || !ends {
+		return Manifest{}, false
+	}
+	m, err := decodeManifest(codec, slices.Concat(head, []byte(`"tables":null`), tail))
+	withoutTotals := m
+	withoutTotals.Totals = Totals{}
+	return m, err == nil && withoutTotals.check(product, id) == nil
+}
