@@ -58,7 +58,9 @@ func TestABrokenRequirementLosesNothing(t *testing.T) {
 				continue
 			}
 			if d == nil {
-				d, err = deploy(ctx, program, shapeOf(1))
+				sh := shapeOf(1)
+				sh.backups = false
+				d, err = deploy(ctx, program, sh)
 				require.NoError(t, err)
 			}
 			seat := candidate

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-// checkLedger looks for all writes since the deployment began at the server that web servers write to.
+// checkLedger looks for all writes of the present era at the server that web servers write to.
 func (r *round) checkLedger(ctx context.Context) error {
 	s, read := r.load.published(), time.Now()
 	if s == nil {
@@ -20,7 +20,7 @@ func (r *round) checkLedger(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	lost, findings := judgeLedger(r.load.since(time.Time{}), ids, read, r.said())
+	lost, findings := judgeLedger(r.era().writes(r.load.since(time.Time{})), ids, read, r.said())
 	r.Lost = max(r.Lost, lost)
 	for _, finding := range findings {
 		r.findf("%s", finding)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"time"
@@ -14,14 +15,17 @@ import (
 
 // shape is what stays the same through all rounds of a seed.
 type shape struct {
+	seed   uint64
 	guards bool
-	policy []string
+	// backups adds a dump service, and restores after each round.
+	backups bool
+	policy  []string
 }
 
 // shapeOf gives odd seeds guards and rewinds, and every third seed two ackers. The hold-down is short, so that one
 // round's promotion does not hold back the next one's.
 func shapeOf(seed uint64) shape {
-	s := shape{guards: seed%2 == 1, policy: []string{"holdDown: 3s"}}
+	s := shape{seed: seed, guards: seed%2 == 1, backups: true, policy: []string{"holdDown: 3s"}}
 	if seed%3 == 0 {
 		s.policy = append(s.policy, "ackers: [candidate, dump]")
 	}
@@ -39,6 +43,13 @@ type deployment struct {
 	load *load
 	// spare is not in the inventory, and does not run between rounds.
 	spare *testenv.Server
+	// readers has the server in which restores are checked. It is nil without backups.
+	readers *testenv.Chain
+	// eras are the chains that the deployment has had, the present one last.
+	eras []*era
+
+	binary string
+	chance *rand.Rand
 
 	cancel context.CancelFunc
 	busy   sync.WaitGroup
@@ -56,7 +67,8 @@ func deploy(ctx context.Context, binary string, sh shape) (*deployment, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &deployment{Stage: s, observer: &observer{stage: s}, spare: s.Chain.At(testenv.Spare)}
+	d := &deployment{Stage: s, observer: &observer{stage: s}, spare: s.Chain.At(testenv.Spare), eras: []*era{{began: time.Now()}},
+		binary: binary, chance: rand.New(rand.NewPCG(sh.seed, 0))}
 	d.spare.Kill()
 	if d.load, err = newLoad(starting, s); err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -64,8 +76,16 @@ func deploy(ctx context.Context, binary string, sh shape) (*deployment, error) {
 	ctx, d.cancel = context.WithCancel(ctx)
 	d.busy.Go(func() { d.observe(ctx) })
 	d.busy.Go(func() { d.load.run(ctx) })
+	if sh.backups {
+		if err := d.startBackups(starting); err != nil {
+			return nil, errors.Join(err, d.close())
+		}
+	}
 	return d, nil
 }
+
+// era is the life of the present chain.
+func (d *deployment) era() *era { return d.eras[len(d.eras)-1] }
 
 func (d *deployment) close() error {
 	if d == nil {
@@ -73,5 +93,8 @@ func (d *deployment) close() error {
 	}
 	d.cancel()
 	d.busy.Wait()
-	return d.Close()
+	if d.readers == nil {
+		return d.Close()
+	}
+	return errors.Join(d.Close(), d.readers.Close())
 }

@@ -27,6 +27,12 @@ func (r *round) keep(ctx context.Context, dir string) error {
 		files[name] = []byte(out)
 	}
 	files["follow.log"] = []byte(r.load.follower.Output())
+	if r.Dump != nil {
+		listed, _ := r.Command(ctx, "backup", "ls", r.Product, "--config", r.Dump.Config) // its complaint is evidence too
+		r.Dump.Kill()                                                                     // the store must stand still
+		files["backups.txt"], files["dump.log"] = []byte(listed), []byte(r.Dump.Output())
+		failed = errors.Join(failed, os.CopyFS(filepath.Join(dir, "store"), os.DirFS(r.Dump.Dir)))
+	}
 	for _, w := range r.Watchers {
 		files[w.Name+".log"] = []byte(w.Output())
 	}

@@ -30,6 +30,8 @@ const (
 	move                 // an operator changes the seats
 	fault                // a part fails
 	disaster             // a fault that loses data by right if anything else is wrong: it has a round to itself
+	backup               // something happens to the dump service or its server
+	rebirth              // a restore becomes the master of a new chain: it has a round to itself
 )
 
 const master, candidate, slave, dump = testenv.Master, testenv.Candidate, testenv.Slave, testenv.Dump
@@ -71,6 +73,15 @@ var operations = append([]operation{
 	{"slow-applier", chore, 2, []string{candidate}, (*round).slowApplier,
 		"it executes 30 transactions a second, and the policy has maxApplyLag"},
 	{"verify", chore, 1, nowhere, (*round).verify, "failoverd verify"},
+
+	{"backup-now", backup, 2, nowhere, (*round).snapshot, "failoverd backup now"},
+	{"backup-restart", backup, 1, nowhere, (*round).restartDump, "a clean restart of the dump service"},
+	{"backup-kill", backup, 1, nowhere, (*round).killDump, "kill -9 of the dump service"},
+	{"backup-crash", backup, 1, nowhere, (*round).crashDump, "kill -9 of the dump service around a snapshot, and a start at once"},
+	{"backup-rebuild", backup, 3, []string{dump}, (*round).rebuildDump, "failoverd server rebuild"},
+	{"backup-go-back", rebirth, 1, nowhere, goBack(false), "a point-in-time restore becomes a new chain of the same watchers"},
+	{"backup-go-back/new-watchers", rebirth, 1, nowhere, goBack(true), "the same, with new watchers"},
+	{"backup-total-loss", rebirth, 1, nowhere, (*round).loseAll, "servers and watchers are lost, and restored from the store"},
 }, breachOperations()...)
 
 func operationNamed(name string) (operation, bool) {

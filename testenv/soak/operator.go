@@ -51,6 +51,9 @@ func (r *round) mend(ctx context.Context) error {
 			all.Go(w.Start)
 		}
 	}
+	if r.Dump != nil && !r.Dump.Running() {
+		all.Go(r.Dump.Start)
+	}
 	for _, s := range r.Chain.Servers {
 		_ = s.Thaw() // it fails when it does not run
 		// With guards the stage starts a server that died, as systemd does.

@@ -33,6 +33,8 @@ type round struct {
 	undo       []func(context.Context) error
 	// config are the lines that were added to each server's my.cnf.
 	config map[*testenv.Server][]string
+	// purged is the dump slave's gtid_purged before the operations.
+	purged []string
 }
 
 func (d *deployment) newRound(number int, script Script) *round {
@@ -45,7 +47,9 @@ func (r *round) play(ctx context.Context) {
 		return
 	}
 	for _, step := range r.Script {
-		r.do(ctx, step)
+		if r.do(ctx, step); !r.era().ended.IsZero() { // no chain is left to mend
+			return
+		}
 	}
 	r.finish(ctx)
 }
@@ -55,6 +59,12 @@ func (r *round) begin(ctx context.Context) bool {
 	if err := r.recover(ctx); err != nil {
 		r.findf("the chain is not healthy before the round: %v", err)
 		return false
+	}
+	if r.Dump != nil {
+		if err := r.beginBackups(ctx); err != nil {
+			r.findf("the backups are not current before the round: %v", err)
+			return false
+		}
 	}
 	r.epoch = r.product().Epoch
 	r.load.pinned.Store(r.inSeat(master))
@@ -67,7 +77,11 @@ func (r *round) do(ctx context.Context, step Step) {
 		_ = testenv.Pause(ctx, step.Wait) // Run sees the end of ctx
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, stepAtMost)
+	limit := stepAtMost
+	if op.kind == rebirth {
+		limit += restoreAtMost
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	r.look(ctx)
 	s, err := r.inSeat(step.Seat), errors.New("no server has that seat")
@@ -93,8 +107,12 @@ func (r *round) finish(ctx context.Context) {
 	} else if err := errors.Join(testenv.Poll(ctx, rescueAtMost, r.checkLedger), r.checkTables(ctx, catchUpAtMost)); err != nil {
 		r.findf("status says healthy, but the data cannot be compared: %v", err)
 	}
+	if r.Dump != nil && len(r.Findings) == 0 && r.Lost == 0 {
+		r.checkBackups(ctx)
+	}
 	writes, said := r.load.since(r.began), r.said()
-	r.Findings = append(r.Findings, judgeStandstills(writes, said)...)
+	ofThisChain := slices.DeleteFunc(slices.Clone(writes), func(w check.Write) bool { return w.Sent.Before(r.era().began) })
+	r.Findings = append(r.Findings, judgeStandstills(ofThisChain, said)...)
 	r.Promotions = r.product().Epoch - r.epoch
 	for _, w := range writes {
 		if w.Outcome == check.Acked {

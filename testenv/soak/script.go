@@ -71,9 +71,26 @@ func (o Options) rounds() iter.Seq2[int, Script] {
 // its last look and the server's death.
 const visible = 3 * time.Second
 
-// draw makes a round: up to two changes, then one or two faults or moves of the master.
+// draw makes a round. One in five begins a new chain, and half of the others begin with something that happens to the backups.
 func draw(seed uint64, round int) Script {
 	chance := rand.New(rand.NewPCG(seed, uint64(round)))
+	script := drawFaults(chance)
+	switch lot := chance.IntN(5); {
+	case lot == 0:
+		return Script{drawStep(chance, rebirth)}
+	case lot <= 2 && script[0].kind() != disaster:
+		return append(Script{drawStep(chance, backup), {Wait: oneOf(chance, visible, noticed+time.Second)}}, script...)
+	}
+	return script
+}
+
+func (s Step) kind() kind {
+	op, _ := operationNamed(s.Operation)
+	return op.kind
+}
+
+// drawFaults makes up to two changes, then one or two faults or moves of the master.
+func drawFaults(chance *rand.Rand) Script {
 	var script Script
 	for range oneOf(chance, 0, 1, 1, 1, 2, 2) {
 		step := drawStep(chance, oneOf(chance, breaks, chore))

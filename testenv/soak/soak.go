@@ -4,6 +4,9 @@
 // everything, does what status asks of an operator, and is judged. The judge knows what clients were told, what the
 // servers hold and what status claimed; it shares no code with failoverd.
 //
+// A dump service backs the chain up. After each round its backups are restored to their end and to random moments, and held
+// against what clients were told until then.
+//
 // A new operation is a row of operations, a new way to break a requirement a row of breaches.
 package soak
 
@@ -47,6 +50,7 @@ type Result struct {
 	// Lost counts the acknowledged writes that are gone, promised or not.
 	Lost       int
 	Promotions uint64
+	Restores   Restores
 	Findings   []string
 }
 
@@ -68,8 +72,8 @@ func Run(ctx context.Context, o Options) (results []Result, err error) {
 			return results, context.Cause(ctx)
 		}
 		results = append(results, r.Result)
-		o.Say(fmt.Sprintf("round %d: %s: %s, %d skipped, %d promotions, %d writes, %d promised, %d lost",
-			number, script, time.Since(r.began).Round(time.Second), len(r.Skipped), r.Promotions, r.Acked, r.Promised, r.Lost))
+		o.Say(fmt.Sprintf("round %d: %s: %s, %d skipped, %d promotions, %d writes, %d promised, %d lost; %s",
+			number, script, time.Since(r.began).Round(time.Second), len(r.Skipped), r.Promotions, r.Acked, r.Promised, r.Lost, r.Restores))
 		for _, why := range r.Skipped {
 			o.Say("  skipped " + why)
 		}

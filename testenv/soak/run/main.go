@@ -96,12 +96,14 @@ func sideBySide(o soak.Options, seeds []uint64) (findings int, err error) {
 		for _, r := range results[i] {
 			sum.Acked += r.Acked
 			sum.Promised += r.Promised
+			sum.Restores.Add(r.Restores)
 			sum.Lost += r.Lost
 			sum.Promotions += r.Promotions
 			sum.Findings = append(sum.Findings, r.Findings...)
 		}
 		fmt.Printf("seed %d: %d rounds, %d promotions, %d writes acknowledged, %d of them while protected, %d lost, %d findings\n",
 			seed, len(results[i]), sum.Promotions, sum.Acked, sum.Promised, sum.Lost, len(sum.Findings))
+		fmt.Printf("seed %d: %s\n", seed, sum.Restores)
 		findings += len(sum.Findings)
 	}
 	return findings, errors.Join(errs...)

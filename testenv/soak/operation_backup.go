@@ -1,0 +1,142 @@
+package soak
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+)
+
+func (r *round) snapshot(ctx context.Context, _ *testenv.Server) error {
+	return r.command(ctx, "backup", "now", r.Product)
+}
+
+func (r *round) killDump(context.Context, *testenv.Server) error { r.Dump.Kill(); return nil }
+
+func (r *round) restartDump(context.Context, *testenv.Server) error {
+	return errors.Join(r.Dump.Stop(30*time.Second), r.Dump.Start())
+}
+
+// crashDump kills the dump service at about the time at which it takes a snapshot.
+func (r *round) crashDump(ctx context.Context, _ *testenv.Server) error {
+	_, err := r.Client.Snapshot(ctx, r.Product)
+	_ = testenv.Pause(ctx, time.Duration(r.chance.Int64N(int64(1500*time.Millisecond)))) // Run sees the end of ctx
+	r.Dump.Kill()
+	return errors.Join(err, r.Dump.Start())
+}
+
+func (r *round) rebuildDump(ctx context.Context, s *testenv.Server) error {
+	if err := r.maintenance(ctx, s); err != nil {
+		return err
+	}
+	return r.command(ctx, "rebuild", r.Product, s.Name, "--yes", "--wait", "80s")
+}
+
+// goBack gives the chain up for a new one, which is restored to a moment of any timeline.
+func goBack(newWatchers bool) func(*round, context.Context, *testenv.Server) error {
+	return func(r *round, ctx context.Context, _ *testenv.Server) error {
+		if err := r.settle(ctx, time.Now()); err != nil {
+			return err
+		}
+		w := r.anyWish()
+		if w.era.inGap(w.moment) {
+			w.moment = w.era.promised.Truncate(time.Microsecond)
+		}
+		defer r.load.hold()()
+		if err := r.Dump.Stop(30 * time.Second); err != nil {
+			return err
+		}
+		r.replaceChain(ctx, w, newWatchers)
+		return nil
+	}
+}
+
+// loseAll kills the servers, the watchers and the dump service under writes. The new chain has what the store has.
+func (r *round) loseAll(ctx context.Context, _ *testenv.Server) error {
+	if err := r.settle(ctx, time.Now()); err != nil {
+		r.findf("the chain is healthy, and the recovery point stands still: %v", err)
+	}
+	r.Dump.Kill()
+	for _, w := range r.Watchers {
+		w.Kill()
+	}
+	r.Chain.At(dump).Kill()
+	r.inSeat(master).Kill()
+	defer r.load.hold()()
+	r.replaceChain(ctx, wish{era: r.era()}, true)
+	return nil
+}
+
+// replaceChain ends the present era, and begins one with restored servers. The clients are held meanwhile.
+func (r *round) replaceChain(ctx context.Context, w wish, newWatchers bool) {
+	err := r.abandonChain(ctx, newWatchers)
+	if err == nil {
+		err = r.restoreChain(ctx, w)
+	}
+	if err != nil {
+		r.findf("no new chain comes of %s: %v", w, err)
+	}
+}
+
+// abandonChain kills the servers, and leaves watchers that do not know the product.
+func (r *round) abandonChain(ctx context.Context, newWatchers bool) error {
+	if !newWatchers {
+		if _, err := r.Client.Apply(ctx, api.InventoryRequest{Inventory: "products: {}\n", Remove: []string{r.Product}}); err != nil {
+			return err
+		}
+	}
+	for _, s := range r.Chain.Servers {
+		s.Kill()
+	}
+	r.era().ended, r.spare = time.Now(), r.Chain.At(testenv.Spare)
+	if newWatchers {
+		return r.RenewWatchers(ctx)
+	}
+	return nil
+}
+
+// restoreChain restores four servers, links them as they were deployed, and gives them to the watchers.
+func (r *round) restoreChain(ctx context.Context, w wish) error {
+	specs := testenv.DefaultServers()
+	got := make([]restored, len(specs))
+	var all errgroup.Group
+	for i, spec := range specs {
+		all.Go(func() (err error) {
+			got[i], err = r.restoreInto(ctx, r.Chain.Server(spec.Name), w)
+			return err
+		})
+	}
+	if err := all.Wait(); err != nil {
+		return err
+	}
+	sent := r.load.since(time.Time{})
+	r.Restores.ToMaster++
+	r.judgeRestored(w, w.era.writes(sent), got[0])
+	for i, spec := range specs[1:] {
+		if !slices.Equal(got[i+1].ids, got[0].ids) {
+			return fmt.Errorf("it gave %s other rows than %s", spec.Name, specs[0].Name)
+		}
+		if err := r.Chain.Server(spec.Name).Follow(ctx, r.Chain.Server(spec.Source), false); err != nil {
+			return err
+		}
+	}
+	first := r.Chain.At(master)
+	if err := errors.Join(asRoot(ctx, first, "SET GLOBAL read_only = OFF"), testenv.Poll(ctx, rescueAtMost, r.Apply),
+		r.Client.SetMode(ctx, r.Product, topology.Auto), r.load.follower.Renew(), r.Dump.Start(),
+		r.Await(ctx, "a protected chain", func(p api.Product) bool { return p.Protected })); err != nil {
+		return err
+	}
+	r.look(ctx)
+	r.eras, r.epoch = append(r.eras, w.era.fork(sent, got[0].ids, time.Now())), r.product().Epoch
+	r.load.pinned.Store(first)
+	var err error
+	r.purged, err = r.purgedAtDump(ctx)
+	return err
+}

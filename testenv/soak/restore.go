@@ -1,0 +1,96 @@
+package soak
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/testenv"
+)
+
+// restoreAtMost limits one restore.
+const restoreAtMost = 3 * time.Minute
+
+// wish is what a restore is asked for.
+type wish struct {
+	era *era
+	// named gives the era's timeline by its number.
+	named bool
+	// moment is zero for the end.
+	moment time.Time
+}
+
+func (w wish) flags() (flags []string) {
+	if w.named {
+		flags = append(flags, "--timeline", strconv.Itoa(w.era.timeline))
+	}
+	if !w.moment.IsZero() {
+		flags = append(flags, "--to-time", w.moment.UTC().Format(time.RFC3339Nano))
+	}
+	return flags
+}
+
+func (w wish) String() string { return strings.Join(append([]string{"restore"}, w.flags()...), " ") }
+
+// reach returns the times between which the restore must end.
+func (w wish) reach() span {
+	if w.moment.IsZero() {
+		return span{w.era.promised, time.Now()}
+	}
+	return span{w.moment, w.moment}
+}
+
+// restored is what a server holds after a restore, and the timeline that the restore named.
+type restored struct {
+	Timeline int `json:"timeline"`
+	// Point is the moment of the snapshot that it began with.
+	Point time.Time `json:"point"`
+	ids   []string
+}
+
+// errRefused says that a restore has changed nothing, and said so by its exit code.
+var errRefused = errors.New("refused")
+
+const (
+	restorer = "restorer"
+	admitSQL = "SET SESSION sql_log_bin = OFF; CREATE USER restorer IDENTIFIED BY 'restorer'; " +
+		"GRANT ALL ON *.* TO restorer WITH GRANT OPTION; GRANT PROXY ON ''@'' TO restorer WITH GRANT OPTION"
+	dismissSQL = "SET SESSION sql_log_bin = OFF; DROP USER restorer"
+)
+
+// restoreInto empties a server and restores a backup into it.
+func (r *round) restoreInto(ctx context.Context, s *testenv.Server, w wish) (got restored, err error) {
+	ctx, cancel := context.WithTimeout(ctx, restoreAtMost)
+	defer cancel()
+	if err := s.Renew(ctx); err != nil {
+		return got, err
+	}
+	if err := despiteReadOnly(ctx, s, admitSQL); err != nil {
+		return got, err
+	}
+	cmd := exec.CommandContext(ctx, r.binary, slices.Concat([]string{"backup", "restore", r.Product, "--config", r.Dump.Config,
+		"--into", s.Addr(), "--user", restorer, "--output", "json"}, w.flags())...)
+	var said bytes.Buffer
+	cmd.Env, cmd.Stderr = append(os.Environ(), "FAILOVERD_RESTORE_PASSWORD="+restorer), &said
+	out, err := cmd.Output()
+	r.notef("%s into %s: %v\n%s%s", w, s.Name, err, &said, strings.Join(strings.Fields(string(out)), " "))
+	if code := cmd.ProcessState.ExitCode(); code == 2 || code == 3 {
+		err = errRefused
+	}
+	if err != nil {
+		return got, fmt.Errorf("%w: %s", err, strings.Join(strings.Fields(said.String()), " "))
+	}
+	if err := errors.Join(json.Unmarshal(out, &got), despiteReadOnly(ctx, s, dismissSQL)); err != nil {
+		return got, err
+	}
+	got.ids, err = column(ctx, s, "SELECT id FROM shop.ledger")
+	return got, err
+}
