@@ -107,7 +107,7 @@ func (s *setup) Done(text string) {
 
 func (c *cli) enrollCommand() *cobra.Command {
 	s := setup{cli: c}
-	var tokenFile string
+	var tokenFile, identity string
 	var roles, proxies, targets []string
 	cmd := &cobra.Command{
 		Use:   "enroll TOKEN",
@@ -134,6 +134,9 @@ AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
 			if err == nil {
 				err = parseHostOptions(&s.options, roles, proxies, targets)
 			}
+			if err == nil {
+				s.options.Encryption, err = readEncryption(identity)
+			}
 			if err != nil {
 				return usageError(err)
 			}
@@ -147,6 +150,7 @@ AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
 	f.StringArrayVar(&proxies, "proxy", nil, "web: lead connections to this port to the master, as `[PRODUCT=]HOST:PORT`; may be repeated")
 	f.StringArrayVar(&targets, "target", nil, "web: keep a file up to date, as `KIND=PATH`; KIND is php, env, django.py or database.yml")
 	f.StringVar(&s.options.BackupStore, "backup-store", "", "dump: the `URL` of the store for backups (default: the watchers' store)")
+	f.StringVar(&identity, "identity", "", "dump: encrypt the backups for the age identity in this `file`, and keep a copy of it")
 	return cmd
 }
 

@@ -3,18 +3,21 @@ package main
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/app/enroll"
+	"github.com/failoverd/failoverd/internal/journal"
 )
 
 func (c *cli) initCommand() *cobra.Command {
 	s := setup{cli: c}
 	var in enroll.Installation
+	backup := firstBackup{cli: c}
 	var noTokens bool
 	cmd := &cobra.Command{
-		Use:   "init --store URL [--product PRODUCT]",
+		Use:   "init --store URL [--product PRODUCT [--from-backup]]",
 		Short: "Found an installation on its first host, and print the next commands",
 		Long: `Makes this host the first watcher: CA, keys, passwords, configuration and unit. Run it as root,
 once for an installation. It shows what it will change, and asks. After any failure the same
@@ -23,22 +26,31 @@ command continues. At the end it prints a "failoverd enroll" for each host that 
 With --product, the MySQL server of this host becomes the master of that product, and keeps
 its data. See "failoverd enroll --help" for what that changes.
 
+With --from-backup, all hosts of an earlier installation are lost. This host's empty MySQL
+server gets the product's newest backup with all of its binary log, and becomes the master.
+The new installation takes the store over, and continues the backups there.
+
 The store's keys are taken from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Without them the
 watchers use the IAM role of their hosts.`,
 		Example: `  failoverd init --store 's3://example-failoverd/prod?region=eu-central-1' --product shop --zone a
+  failoverd init --store 's3://example-failoverd/prod?region=eu-central-1' --product shop --from-backup
   failoverd init --store file:///srv/failoverd --dry-run`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
 			in.Operator = cmp.Or(in.Operator, c.env("SUDO_USER"), "root")
+			if err := backup.addTo(&in); err != nil {
+				return err
+			}
 			err := s.run(ctx, func(o enroll.Options) ([]string, error) { return enroll.Init(ctx, in, o, &s) })
 			if err != nil || s.dryRun || noTokens {
 				return err
 			}
-			return c.printNextCommands(ctx, in.Product)
+			return c.printNextCommands(ctx, in.Product, backup.dumpFlags())
 		},
 	}
 	s.flags(cmd)
+	backup.flags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&in.Store, "store", "", "the `URL` of the object store: s3://BUCKET/PREFIX?region=REGION, or file:///DIR on a shared disk")
 	f.StringVar(&in.Product, "product", "", "make this host's MySQL server the master of this `product`")
@@ -49,7 +61,8 @@ watchers use the IAM role of their hosts.`,
 }
 
 // printNextCommands creates a token for each host that the installation lacks, and prints what to run where.
-func (c *cli) printNextCommands(ctx context.Context, product string) error {
+// dumpFlags are added to the command of the dump server.
+func (c *cli) printNextCommands(ctx context.Context, product, dumpFlags string) error {
 	client, err := enroll.OperatorClient()
 	if err != nil {
 		return err
@@ -70,6 +83,9 @@ func (c *cli) printNextCommands(ctx context.Context, product string) error {
 		token, err := client.CreateToken(ctx, request)
 		if err != nil {
 			return err
+		}
+		if slices.Contains(request.Roles, journal.DumpHost) {
+			token.Token += dumpFlags
 		}
 		c.printf("\n  failoverd enroll %s\n", token.Token)
 	}

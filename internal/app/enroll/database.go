@@ -31,8 +31,7 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	if err := d.inspect(ctx); err != nil {
 		return err
 	}
-	var err error
-	if d.start, err = startOf(d.facts, grant, h.Name, h.product); err != nil {
+	if err := d.decideStart(); err != nil {
 		return err
 	}
 	d.settings = local.ParseSettings(deploy.MyCnf).For(d.facts, h.Address, !d.unused())
@@ -41,6 +40,7 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	if err := d.planSettings(p); err != nil {
 		return err
 	}
+	d.planRestore(p)
 	d.planData(p)
 	p.start(guardUnit, true)
 	p.add(d.start.joinText(h.product, grant.Master), d.join)
@@ -60,7 +60,7 @@ func (d *database) unused() bool {
 // gets none.
 func (d *database) planOrigin(p *Plan) {
 	withoutGTIDs := !d.facts.HasGTIDs() || d.facts.Variables["gtid_executed"] == ""
-	if d.start == firstServer && !d.facts.HasOrigin() && !d.facts.InChain() && (d.unused() || withoutGTIDs) {
+	if d.start == firstServer && d.backup == nil && !d.facts.HasOrigin() && !d.facts.InChain() && (d.unused() || withoutGTIDs) {
 		p.add("mark the data that is older than the binary log, so that every replica gets it by a clone", func(ctx context.Context) error {
 			return d.mysql.MarkOrigin(ctx, d.facts)
 		})

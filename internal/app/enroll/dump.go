@@ -31,8 +31,9 @@ func (h *host) planDump(p *Plan, grant api.Grant, facts local.Facts) {
 	}
 	configuration := func(drills bool) file {
 		addr := net.JoinHostPort(address, facts.Variables["port"])
-		return file{etc("dump.yaml"), dumpYAML(h.product, h.Name, addr, grant.Dump.User, store, hasKeys, drills), public}
+		return file{etc("dump.yaml"), dumpYAML(h.product, h.Name, addr, grant.Dump.User, store, hasKeys, drills) + h.Encryption.yaml(), public}
 	}
+	files = append(files, h.Encryption.files()...)
 	changed := h.configure(p, journal.DumpHost, configuration(true), files...)
 	p.add("check the dump service's configuration, its account, its store and a server for drills", func(ctx context.Context) error {
 		if _, err := command(ctx, "systemctl", "daemon-reload"); err != nil {

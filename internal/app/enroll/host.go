@@ -31,6 +31,8 @@ type Options struct {
 	StoreKeys api.StoreKeys
 	// BackupStore is where a dump server puts the backups. The default is the watchers' store.
 	BackupStore string
+	// Encryption has the keys of a dump server's backups.
+	Encryption Encryption
 	// Proxies and Targets are what a web server offers to its applications. The default is a proxy at DefaultProxy.
 	Proxies []proxy.Config
 	Targets []Target
@@ -46,6 +48,9 @@ type host struct {
 	// finished are the roles that it has from earlier enrollments.
 	finished []journal.HostRole
 	mysql    local.Server
+	// backup, if not nil, is what the server gets its data from, and backupText describes it.
+	backup     Backup
+	backupText string
 	// outcome has the last words of the steps, for the person.
 	outcome []string
 }
@@ -78,7 +83,7 @@ func lockHost(ctx context.Context) (unlock func(), err error) {
 
 // newHost completes the options, and checks them. watcher is a watcher's host:port, or empty before there is one.
 func newHost(o Options, product, watcher string, console Console) (*host, error) {
-	h := &host{Options: o, product: product, console: console}
+	h := &host{Options: o, product: product, console: console, mysql: localServer()}
 	listed, _ := os.ReadFile(enrolledFile) // a new host has none
 	for _, role := range strings.Fields(string(listed)) {
 		h.finished = append(h.finished, journal.HostRole(role))
@@ -105,8 +110,8 @@ func newHost(o Options, product, watcher string, console Console) (*host, error)
 	switch {
 	case !h.is(journal.WebHost) && len(h.Proxies)+len(h.Targets) > 0:
 		return nil, usagef("--proxy and --target are for the role web, and this host becomes %s", journal.JoinRoles(h.Roles, " and "))
-	case !h.is(journal.DumpHost) && h.BackupStore != "":
-		return nil, usagef("--backup-store is for the role dump, and this host becomes %s", journal.JoinRoles(h.Roles, " and "))
+	case !h.is(journal.DumpHost) && h.BackupStore+h.Encryption.Identity != "":
+		return nil, usagef("--backup-store and --identity are for the role dump, and this host becomes %s", journal.JoinRoles(h.Roles, " and "))
 	}
 	return h, nil
 }

@@ -10,7 +10,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/app/serve"
@@ -29,6 +28,8 @@ type Installation struct {
 	Product string
 	// Operator is the name in the first operator's certificate.
 	Operator string
+	// Backup, if not nil, is restored into the server of Product.
+	Backup Backup
 }
 
 const (
@@ -67,7 +68,12 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	if !slices.ContainsFunc(h.Roles, func(role journal.HostRole) bool { return !slices.Contains(h.finished, role) }) {
 		return []string{h.Name + " is set up already: nothing was changed."}, nil
 	}
-	plan, settings, err := h.planInit(in)
+	if h.backup = in.Backup; h.backup != nil && !exists(restoredMark) {
+		if h.backupText, err = h.backup.Describe(ctx); err != nil {
+			return nil, err
+		}
+	}
+	plan, settings, err := h.planInit(ctx, in)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +104,7 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 }
 
 // planInit returns the steps that found the installation, and the settings that they give the watcher.
-func (h *host) planInit(in Installation) (Plan, api.Settings, error) {
+func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Settings, error) {
 	p := Plan{Title: h.title() + ", and founds an installation"}
 	if present, err := pki.Inspect(etc("watcher.crt")); err == nil && (present.Name != h.Name || !slices.Contains(present.Hosts, h.Address)) {
 		return p, api.Settings{}, refusef("init began here with the name %s and the address %s", present.Name, strings.Join(present.Hosts, ", ")).
@@ -115,6 +121,9 @@ func (h *host) planInit(in Installation) (Plan, api.Settings, error) {
 	}
 	p.add(fmt.Sprintf("create the CA, the issuer, the signing key, and certificates for this watcher and the operator %s", in.Operator),
 		func(context.Context) error { return h.createKeys(in.Operator) })
+	if err := h.planTakeOver(ctx, &p, in.Store); err != nil {
+		return p, settings, err
+	}
 	self := []api.Watcher{h.member()}
 	if !exists(watchersFile) {
 		p.write(watchersList(self))
@@ -145,9 +154,9 @@ func newPassword() string { return rand.Text() + "-a1Z" }
 
 // testStore sees that the watchers can publish in the store, before anything names it.
 func (h *host) testStore(ctx context.Context, url string) error {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	store, err := s3.Open(ctx, url, s3.Options{AccessKeyID: h.StoreKeys.Access, SecretAccessKey: h.StoreKeys.Secret})
+	store, err := h.openStore(ctx, url)
 	if err == nil {
 		err = s3.SelfTest(ctx, store, "selftest/"+h.Name+"/")
 	}

@@ -83,26 +83,34 @@ func secret(name, value string) file { return file{etc("secrets", name), value +
 
 func isBucket(store string) bool { return strings.HasPrefix(store, "s3:") }
 
+// directoryOf returns the path of a store that is a directory, and "" for any other.
+func directoryOf(store string) string {
+	if location, err := url.Parse(store); err == nil && location.Scheme == "file" {
+		return location.Path
+	}
+	return ""
+}
+
 // storeDirectory is for a store that is a directory. It adds a step that makes it, and returns the drop-in that opens it to the unit.
 func (p *Plan) storeDirectory(u unit, store string) []file {
-	location, err := url.Parse(store)
-	if err != nil || location.Scheme != "file" {
+	dir := directoryOf(store)
+	if dir == "" {
 		return nil
 	}
-	if !exists(location.Path) {
-		p.add("create the store's directory "+location.Path, func(context.Context) error {
+	if !exists(dir) {
+		p.add("create the store's directory "+dir, func(context.Context) error {
 			owner, group, err := serviceIDs()
 			if err != nil {
 				return err
 			}
-			if err := mkdir(location.Path, 0o755); err != nil {
+			if err := mkdir(dir, 0o755); err != nil {
 				return err
 			}
-			return os.Chown(location.Path, owner, group)
+			return os.Chown(dir, owner, group)
 		})
 	}
-	p.note("The store is the directory %s. It must be one shared file system on all hosts.", location.Path)
-	return []file{u.mayWrite(location.Path)}
+	p.note("The store is the directory %s. It must be one shared file system on all hosts.", dir)
+	return []file{u.mayWrite(dir)}
 }
 
 // quote returns a text as a YAML string.

@@ -107,3 +107,21 @@ func TestAnEmptyServerIsReadiedForACloneAgainAndAgain(t *testing.T) {
 		assert.Len(t, f.Accounts, 3)
 	}
 }
+
+func TestRootGetsItsLoginBackAfterARestore(t *testing.T) {
+	mysqld, s := unprepared(t)
+	ctx := t.Context()
+	logins, err := s.HostLogins(ctx)
+	require.NoError(t, err)
+	require.NoError(t, s.AdmitRestorer(ctx, "localhost", "secret"))
+	restorer := Server{Client: []string{s.Client[0], "--no-defaults", "--user=" + Restorer, "--password=secret", "--socket=" + mysqld.Socket}}
+	require.NoError(t, restorer.exec(ctx, "ALTER USER root@localhost IDENTIFIED BY 'of the backup'", "SET GLOBAL super_read_only = ON"))
+	_, err = s.Facts(ctx)
+	require.Error(t, err)
+
+	require.NoError(t, restorer.SetLogins(ctx, logins))
+	require.NoError(t, s.DropForeignAccounts(ctx, "localhost", []string{mysqltest.Accounts.Control.User}))
+	f := factsOf(t, s)
+	assert.False(t, f.Writable() || f.HasAccount(mysqltest.Accounts.Control.User))
+	assert.NotContains(t, f.Accounts, Restorer+"@localhost")
+}

@@ -84,7 +84,7 @@ var arrows = map[string][]string{
 		"mysql/conn", "mysql/dump",
 		"mysql/load", "mysql/scratch", "object/s3", "pki", "promote", "snapshot", "snapshot/binlog", "snapshot/restore"},
 	"app/enroll": {"deploy", "api", "app", "app/serve", "follow/proxy", "journal", "mysql/conn", "mysql/dump", "mysql/local",
-		"object/s3", "pki",
+		"object", "object/s3", "pki",
 		"publish", "topology"},
 	"app/serve": {"app", "api", "api/server",
 		"cluster", "control", "host/config", "host/owned", "host/stall", "host/textfile", "journal", "mysql", "mysql/checksum",

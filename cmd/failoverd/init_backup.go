@@ -1,0 +1,139 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/app/enroll"
+	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// firstBackup is the backup of "init --from-backup". It implements enroll.Backup.
+type firstBackup struct {
+	*cli
+	chosen bool
+	// product is restored from store, which is the watchers' if empty.
+	product, store string
+	restoreFlags
+}
+
+func (b *firstBackup) flags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.BoolVar(&b.chosen, "from-backup", false, "restore the product into this host's empty MySQL server, and take the store over")
+	f.StringVar(&b.store, "backup-store", "", "with --from-backup: the `URL` of the store with the backups (default: --store)")
+	f.StringVar(&b.from.identity, "identity", "", "with --from-backup: the `file` with the age identity of encrypted backups")
+	f.StringVar(&b.toTime, "to-time", "", "with --from-backup: stop before changes that were committed after this `time`")
+	f.StringVar(&b.before, "before", "", "with --from-backup: stop before the transaction with this `GTID`")
+	f.Uint64Var(&b.timeline, "timeline", 0, "with --from-backup: follow the timeline with this `number` (default: the current one)")
+	f.StringVar(&b.id, "snapshot", "", "with --from-backup: the snapshot of this `name`, without later changes unless --to-time asks")
+	cmd.MarkFlagsMutuallyExclusive("to-time", "before")
+}
+
+// addTo checks the flags, and gives the installation its backup if they ask for one.
+func (b *firstBackup) addTo(in *enroll.Installation) error {
+	switch {
+	case !b.chosen && (b.store+b.from.identity+b.toTime+b.before+b.id != "" || b.timeline != 0):
+		return usagef("--backup-store, --identity, --to-time, --before, --timeline and --snapshot need --from-backup")
+	case !b.chosen:
+		return nil
+	case in.Product == "":
+		return usagef("--from-backup needs --product, the name under which the backups were made")
+	}
+	b.product, b.from.stores = in.Product, []string{cmp.Or(b.store, in.Store)}
+	b.output, b.workers, b.member = asTable, config.DefaultLoaders, true
+	if err := b.parse(); err != nil {
+		return usageError(err)
+	}
+	in.Backup = b
+	return nil
+}
+
+// Describe says what a restore would bring.
+func (b *firstBackup) Describe(ctx context.Context) (string, error) {
+	repository, _, err := b.openRepository(ctx, b.from, b.product)
+	if err != nil {
+		return "", err
+	}
+	choice, err := restore.Choose(ctx, repository, b.wanted())
+	if err != nil {
+		return "", b.noChoice(err, b.product, choice.Manifest, b.restoreFlags)
+	}
+	if _, err := choice.Schema(ctx); err != nil {
+		return "", err
+	}
+	if err := b.checkSilent(ctx, repository); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%s as of %s, from snapshot %s", b.product, at(endOf(choice)), choice.Manifest.ID), nil
+}
+
+// endOf returns the moment of the last change that a restore brings.
+func endOf(choice restore.Choice) time.Time {
+	if h := choice.History; h != nil && h.Last.After(choice.Manifest.Point) {
+		return h.Last
+	}
+	return choice.Manifest.Point
+}
+
+// checkSilent refuses backups that still grow: their chain is alive, and would go on beside the restored one.
+func (b *firstBackup) checkSilent(ctx context.Context, repository *snapshot.Repository) error {
+	end := func() time.Time {
+		choice, _ := restore.Choose(ctx, repository, restore.Wanted{}) // a backup without a usable end does not grow
+		return endOf(choice)
+	}
+	before := end()
+	if time.Since(before) > time.Minute {
+		return nil
+	}
+	if !retry.Sleep(ctx, config.DefaultShipEvery+2*time.Second) {
+		return ctx.Err()
+	}
+	if !end().After(before) {
+		return nil
+	}
+	return &exitError{code: exitRefused, message: fmt.Sprintf("the backups of %s still grow, so its chain is alive", b.product),
+		hint: "stop them first. For a copy beside the running chain, use \"failoverd backup restore\""}
+}
+
+// Restore fills the server.
+func (b *firstBackup) Restore(ctx context.Context, addr, user, passwordFile string) error {
+	b.into, b.user, b.password = addr, user, passwordFile
+	_, err := b.restoreBackup(ctx, b.product, b.restoreFlags)
+	return err
+}
+
+// dumpFlags returns the flags with which a new dump server continues these backups.
+func (b *firstBackup) dumpFlags() (flags string) {
+	for _, flag := range [][2]string{{"--backup-store", b.store}, {"--identity", b.from.identity}} {
+		if flag[1] != "" {
+			flags += " " + flag[0] + " '" + strings.ReplaceAll(flag[1], "'", `'\''`) + "'"
+		}
+	}
+	return flags
+}
+
+// readEncryption reads an age identity file. An empty path means no encryption.
+func readEncryption(path string) (e enroll.Encryption, err error) {
+	if path == "" {
+		return e, nil
+	}
+	text, err := textfile.Read(path)
+	if err == nil {
+		e.Recipients, err = snapshot.RecipientsOf(bytes.NewReader(text))
+	}
+	if err != nil {
+		return e, fmt.Errorf("--identity: %w", err)
+	}
+	e.Identity = string(text)
+	return e, nil
+}

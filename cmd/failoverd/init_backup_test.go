@@ -1,0 +1,20 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestTheFlagsOfARecoveryAreCheckedBeforeTheHostIsTouched(t *testing.T) {
+	s := newShell(t)
+	for flags, says := range map[string]string{
+		"--from-backup":                               "needs --product",
+		"--product shop --to-time 10:00":              "need --from-backup",
+		"--product shop --from-backup --to-time noon": "is not a time",
+	} {
+		code, _, errs := s.run("init --dry-run --store file://" + t.TempDir() + " " + flags)
+		assert.Equal(t, exitUsage, code, flags)
+		assert.Contains(t, errs, says, flags)
+	}
+}

@@ -1,0 +1,152 @@
+package enroll
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/local"
+)
+
+// Backup is the backup from which the first server of a product gets its data.
+type Backup interface {
+	// Describe says what would be restored. It fails if the backup cannot be read.
+	Describe(ctx context.Context) (string, error)
+	// Restore fills the empty server at addr, and leaves it read-only. Another call continues an interrupted one.
+	Restore(ctx context.Context, addr, user, passwordFile string) error
+}
+
+// The files of a restore. Each says how far it is.
+const (
+	// restoreBegunMark says that the server was empty, so that all its data is of the restore.
+	restoreBegunMark = stateDir + "/init/restore-begun"
+	// loginsFile has the statements that give the host's accounts their logins back.
+	loginsFile = stateDir + "/init/logins.sql"
+	// restorerOptions is an option file with the restore's account. While it exists, root may be unable to log in.
+	restorerOptions  = stateDir + "/init/restorer.cnf"
+	restorerPassword = stateDir + "/init/restorer"
+	// restoredMark says that the server holds the whole backup, and adoptedMark that it was opened afterwards.
+	restoredMark = stateDir + "/init/restored"
+	adoptedMark  = stateDir + "/init/adopted"
+)
+
+// localServer returns the host's MySQL server, with a login that works also in the midst of a restore.
+func localServer() local.Server {
+	if exists(restorerOptions) {
+		return local.Server{Client: []string{"mysql", "--defaults-file=" + restorerOptions}}
+	}
+	return local.Server{}
+}
+
+// decideStart finds out how the server comes into its product.
+func (d *database) decideStart() (err error) {
+	switch begun := exists(restoreBegunMark); {
+	case begun && d.backup == nil && !exists(adoptedMark):
+		return refusef("%s holds an unfinished restore", d.Name).WithHelp("\"failoverd init --from-backup\" continues it")
+	case d.backup == nil:
+		d.start, err = startOf(d.facts, d.grant, d.Name, d.product)
+		return err
+	case !begun:
+		err = whyNotRestoreInto(d.facts, users(d.grant), d.Name)
+	}
+	d.start = firstServer
+	return err
+}
+
+// whyNotRestoreInto refuses a server whose data a restore would overwrite.
+func whyNotRestoreInto(f local.Facts, users []string, name string) error {
+	isRestorer := func(account string) bool { return strings.HasPrefix(account, local.Restorer+"@") }
+	f.Accounts = slices.DeleteFunc(slices.Clone(f.Accounts), isRestorer)
+	switch contents := f.Contents(users); {
+	case f.Unsupported() != "":
+		return refusef("%s", f.Unsupported())
+	case f.InChain():
+		return refusef("%s has a source or replicas, and a restore is not replicated", name).WithHelp("take a host with an empty MySQL")
+	case contents != "":
+		return refusef("%s has %s: a restore never overwrites data", name, contents).
+			WithHelp("take a host with an empty MySQL. To keep this server's data in place of the backup, leave out --from-backup")
+	}
+	return nil
+}
+
+// planRestore adds the steps that fill the server from the backup, and make it writable.
+func (d *database) planRestore(p *Plan) {
+	if d.backup == nil {
+		return
+	}
+	if exists(adoptedMark) { // MySQL may have restarted since
+		if !d.facts.Writable() && !d.grant.Known {
+			p.add("make MySQL writable", d.mysql.Open)
+		}
+		return
+	}
+	if !exists(restoredMark) {
+		p.add("restore "+d.backupText, d.restore)
+	}
+	p.add("give root this host's login back, drop the lost installation's accounts, and make MySQL writable", d.adopt)
+}
+
+// localAddress returns the address at which this host reaches its own server.
+func (d *database) localAddress() string {
+	if slices.Contains(strings.Split(d.facts.Variables["bind_address"], ","), d.Address) {
+		return d.Address
+	}
+	return "127.0.0.1"
+}
+
+func (d *database) restore(ctx context.Context) error {
+	if !exists(restorerOptions) {
+		if err := d.admitRestorer(ctx); err != nil {
+			return err
+		}
+	}
+	addr := net.JoinHostPort(d.localAddress(), d.facts.Variables["port"])
+	if err := d.backup.Restore(ctx, addr, local.Restorer, restorerPassword); err != nil {
+		return err
+	}
+	return file{restoredMark, "", private}.write()
+}
+
+// admitRestorer creates the restore's account, for root may log in over the socket alone.
+func (d *database) admitRestorer(ctx context.Context) error {
+	logins, err := d.mysql.HostLogins(ctx)
+	if err != nil {
+		return err
+	}
+	password := newPassword()
+	if err := d.mysql.AdmitRestorer(ctx, d.localAddress(), password); err != nil {
+		return err
+	}
+	options := fmt.Sprintf("[client]\nprotocol=TCP\nhost=%s\nport=%d\nuser=%s\npassword=%s\nget-server-public-key\n", d.localAddress(),
+		d.facts.Port(), local.Restorer, password)
+	return writeAll([]file{{restoreBegunMark, "", private}, {loginsFile, strings.Join(logins, "\n"), private},
+		{restorerPassword, password, private}, {restorerOptions, options, private}})
+}
+
+// adopt makes the restored server this host's and this installation's.
+func (d *database) adopt(ctx context.Context) error {
+	if exists(restorerOptions) {
+		logins, err := os.ReadFile(loginsFile)
+		if err != nil {
+			return err
+		}
+		if err := localServer().SetLogins(ctx, strings.Split(string(logins), "\n")); err != nil {
+			return err
+		}
+		if err := errors.Join(os.Remove(restorerOptions), os.Remove(restorerPassword), os.Remove(loginsFile)); err != nil {
+			return err
+		}
+	}
+	d.mysql = localServer()
+	if err := d.mysql.DropForeignAccounts(ctx, d.localAddress(), users(d.grant)); err != nil {
+		return err
+	}
+	if err := d.mysql.Open(ctx); err != nil {
+		return err
+	}
+	return file{adoptedMark, "", private}.write()
+}

@@ -1,0 +1,80 @@
+package enroll
+
+import (
+	"context"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/publish"
+)
+
+// storeTimeout limits what init does at the store in one step.
+const storeTimeout = 30 * time.Second
+
+func (h *host) openStore(ctx context.Context, url string) (object.Store, error) {
+	return s3.Open(ctx, url, s3.Options{AccessKeyID: h.StoreKeys.Access, SecretAccessKey: h.StoreKeys.Secret})
+}
+
+func signingKey() (publish.PrivateKey, error) {
+	pem, err := os.ReadFile(etc("publish.key"))
+	if err != nil {
+		return publish.PrivateKey{}, err
+	}
+	return publish.ParsePrivateKey(pem)
+}
+
+// foreignConfig returns what another installation has published in the store, or nil. A store that cannot be read is left to its test.
+func (h *host) foreignConfig(ctx context.Context, url string) *publish.Document {
+	if !isBucket(url) && !exists(directoryOf(url)) { // opening would create it, for the wrong user
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout/3)
+	defer cancel()
+	store, err := h.openStore(ctx, url)
+	if err != nil {
+		return nil
+	}
+	var trust publish.Trust
+	if key, err := signingKey(); err == nil {
+		trust = append(trust, key.Public())
+	}
+	if head, _, _ := publish.Foreign(ctx, store, trust); head != nil {
+		return head.Document
+	}
+	return nil
+}
+
+// planTakeOver adds the step that lets the new watchers publish in the store of a lost installation. Without a backup to restore, such a
+// store is refused: its installation may be alive.
+func (h *host) planTakeOver(ctx context.Context, p *Plan, url string) error {
+	old := h.foreignConfig(ctx, url)
+	if old == nil {
+		return nil
+	}
+	products := strings.Join(slices.Sorted(maps.Keys(old.Products)), ", ")
+	if h.backup == nil {
+		return refusef("another installation publishes in this store: %s is of %s, with the products [%s]", publish.HeadKey,
+			old.GeneratedAt.Format(time.RFC3339), products).WithHelp("take another prefix. If its servers are lost, add --from-backup. "+
+			"If only its watchers are lost for good, delete %s", publish.HeadKey)
+	}
+	p.note("The store belongs to an installation with the products [%s]. Its hosts must stay off: they would be a second master.", products)
+	p.add("take the store over: replace its "+publish.HeadKey+" by one of this installation", func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+		defer cancel()
+		key, err := signingKey()
+		if err != nil {
+			return err
+		}
+		store, err := h.openStore(ctx, url)
+		if err != nil {
+			return err
+		}
+		return publish.TakeOver(ctx, store, key, time.Now())
+	})
+	return nil
+}

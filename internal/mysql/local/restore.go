@@ -1,0 +1,69 @@
+package local
+
+import (
+	"context"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+)
+
+// Restorer is the user name of the account through which a backup is restored. It exists only meanwhile.
+const Restorer = "failoverd_restore"
+
+func restorerAt(host string) string { return sqltext.String(Restorer) + "@" + sqltext.String(host) }
+
+// AdmitRestorer creates the account Restorer, with all privileges, for connections from host.
+func (s Server) AdmitRestorer(ctx context.Context, host, password string) error {
+	who := restorerAt(host)
+	return s.unloggedNow(ctx, []string{"DROP USER IF EXISTS " + who, "CREATE USER " + who + " IDENTIFIED BY " + sqltext.String(password),
+		"GRANT ALL ON *.* TO " + who + " WITH GRANT OPTION", "GRANT PROXY ON ''@'' TO " + who + " WITH GRANT OPTION"}, password)
+}
+
+// HostLogins returns the statements that give root and Debian's maintenance account their present logins back. A restore replaces
+// those, and the host's scripts rely on them. The statements contain password hashes.
+func (s Server) HostLogins(ctx context.Context) (statements []string, err error) {
+	users, err := s.run(ctx, []string{"SELECT User, plugin LIKE '%password' AND authentication_string = '' FROM mysql.user " +
+		"WHERE Host = 'localhost' AND User IN ('root', 'debian-sys-maint')"})
+	if err != nil {
+		return nil, err
+	}
+	queries := []string{"SET SESSION print_identified_with_as_hex = ON"}
+	for _, user := range users {
+		queries = append(queries, "SHOW CREATE USER "+sqltext.String(user[0])+"@localhost")
+	}
+	rows, err := s.run(ctx, queries)
+	for _, row := range rows {
+		statements = append(statements, "ALTER USER IF EXISTS "+strings.TrimPrefix(row[0], "CREATE USER "))
+	}
+	for _, user := range users {
+		if user[1] == "1" { // naming a plugin without a hash lets the password expire
+			statements = append(statements, "ALTER USER IF EXISTS "+sqltext.String(user[0])+"@localhost IDENTIFIED BY ''")
+		}
+	}
+	return statements, err
+}
+
+// SetLogins runs the statements of HostLogins.
+func (s Server) SetLogins(ctx context.Context, statements []string) error {
+	return s.unloggedNow(ctx, statements)
+}
+
+// DropForeignAccounts drops the account Restorer at host, and the given users of failoverd, which have the passwords of the
+// installation that made the backup.
+func (s Server) DropForeignAccounts(ctx context.Context, host string, users []string) error {
+	accounts := []string{restorerAt(host)}
+	for _, user := range users {
+		accounts = append(accounts, conn.Grantee(conn.Account{User: user}))
+	}
+	return s.unloggedNow(ctx, []string{"DROP USER IF EXISTS " + strings.Join(accounts, ", ")})
+}
+
+// unloggedNow is unlogged for a server that may have been opened or closed since its facts were read.
+func (s Server) unloggedNow(ctx context.Context, statements []string, secrets ...string) error {
+	f, err := s.Facts(ctx)
+	if err != nil {
+		return err
+	}
+	return s.unlogged(ctx, f, statements, secrets...)
+}
