@@ -74,8 +74,17 @@ func (t *trial) restoreHasAllUntil(moment time.Time, flags string) error {
 	ids := t.run(t.desk(), `mysqld --defaults-file=/srv/restored/my.cnf --socket=/tmp/restored.sock --skip-networking --daemonize &>/dev/null
 		trap 'mysqladmin --socket=/tmp/restored.sock shutdown' EXIT
 		MYSQL_PWD=shop-secret mysql --socket=/tmp/restored.sock --user=shop -Ne 'SELECT id FROM shop.ledger'`)
-	before := slices.DeleteFunc(t.ledger.read(), func(w check.Write) bool { return w.Known.After(moment) })
-	if lost := check.JudgeLedger(before, nil, rowsOf(strings.Fields(ids))).Lost; len(lost) > 0 {
+	return t.hasAllUntil(moment, strings.Fields(ids))
+}
+
+// hasAllUntil looks among ids for each write that was acknowledged before a moment, and for rows that nobody wrote.
+func (t *trial) hasAllUntil(moment time.Time, ids []string) error {
+	writes := t.ledger.read()
+	if phantom := check.JudgeLedger(writes, nil, rowsOf(ids)).Phantom; len(phantom) > 0 {
+		return fmt.Errorf("the restored server has %d rows that were refused, or lost with an earlier chain", len(phantom))
+	}
+	before := slices.DeleteFunc(writes, func(w check.Write) bool { return w.Known.After(moment) })
+	if lost := check.JudgeLedger(before, nil, rowsOf(ids)).Lost; len(lost) > 0 {
 		return fmt.Errorf("the restored server lacks %d acknowledged rows", len(lost))
 	}
 	return nil
@@ -95,10 +104,9 @@ func restoreAfterDumpRebuild(t *trial) {
 	t.awaitClone(t.desk(), cloned)
 	t.awaitHealthy()
 	moment := time.Now()
-	t.knownFailure("no snapshot follows a rebuild of the dump slave, so a restore fails until the next one",
-		"does not reach that point|lacks \\d+ acknowledged rows",
-		within(t.Context(), 30*time.Second, func() error { return t.restoreHasAllUntil(moment, "") }))
-	t.snapshotNow()
+	t.awaitShipped(moment)
+	require.Less(t, time.Since(moment), time.Minute, "the gap did not start a snapshot")
+	require.NoError(t, t.restoreHasAllUntil(moment, ""))
 }
 
 // The master commits empty transactions under the GTIDs that the rewind cut off. A snapshot that has those is good.
@@ -108,5 +116,5 @@ func snapshotAfterRewind(t *trial) {
 	moment := time.Now()
 	t.awaitShipped(moment)
 	newest := t.snapshotNow()
-	t.knownFailure("after a rewind, new snapshots count as diverged", "diverged", t.restoreHasAllUntil(moment, "--snapshot "+newest.ID))
+	require.NoError(t, t.restoreHasAllUntil(moment, "--snapshot "+newest.ID))
 }

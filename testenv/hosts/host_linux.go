@@ -131,6 +131,21 @@ func (h *Host) Reboot(ctx context.Context) error {
 	return h.awaitSystemd(ctx, before)
 }
 
+// Replace gives a host that is off a new disk, and boots it. It is then a stock host with a MySQL of another UUID, and without failoverd.
+func (h *Host) Replace(ctx context.Context) error {
+	if h.powered() {
+		return errors.New(h.Name + " is on")
+	}
+	if err := os.RemoveAll(filepath.Join(h.site.dir, h.Name)); err != nil {
+		return err
+	}
+	if err := h.Boot(ctx); err != nil {
+		return err
+	}
+	_, err := h.Run(ctx, "systemctl stop mysql; rm /var/lib/mysql/auto.cnf; systemctl start mysql")
+	return err
+}
+
 // PowerOff is a loss of power: the host falls silent, and all its processes end at once. Unlike a real one, it loses no page cache.
 func (h *Host) PowerOff(ctx context.Context) error {
 	if err := h.site.Subnet.Unplug(ctx, h.Name); err != nil {

@@ -99,6 +99,21 @@ func (l *ledger) read() []check.Write {
 	return slices.Clone(l.writes)
 }
 
+// keepOnly forgets the writes whose rows are not among ids, and returns how many of those were acknowledged.
+func (l *ledger) keepOnly(ids []string) (acked int) {
+	ids = slices.Sorted(slices.Values(ids))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.writes = slices.DeleteFunc(l.writes, func(w check.Write) bool {
+		_, kept := slices.BinarySearch(ids, w.ID)
+		if !kept && w.Outcome == check.Acked {
+			acked++
+		}
+		return !kept
+	})
+	return acked
+}
+
 func (l *ledger) close() {
 	l.stop()
 	l.busy.Wait()

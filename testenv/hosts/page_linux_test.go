@@ -17,7 +17,10 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-const page = "../../docs/getting-started.md"
+const (
+	firstPage    = "../../docs/getting-started.md"
+	disasterPage = "../../docs/disaster-recovery.md"
+)
 
 var (
 	prompt      = regexp.MustCompile(`^(?:(db[1-4])# )?(.*?)(?:\s+#.*)?$`)
@@ -32,7 +35,7 @@ var (
 type line struct{ host, command string }
 
 // codeBlock returns the page's first block of a language that contains a text.
-func codeBlock(t *testing.T, language, containing string) string {
+func codeBlock(t *testing.T, page, language, containing string) string {
 	t.Helper()
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
@@ -46,9 +49,9 @@ func codeBlock(t *testing.T, language, containing string) string {
 }
 
 // pageCommands are the commands of the set-up. There are at most ten, and none edits a file.
-func pageCommands(t *testing.T) (lines []line) {
+func pageCommands(t *testing.T, page string) (lines []line) {
 	t.Helper()
-	for text := range strings.Lines(codeBlock(t, "sh", "failoverd init")) {
+	for text := range strings.Lines(codeBlock(t, page, "sh", "failoverd init")) {
 		if text = strings.TrimSpace(text); text != "" && !strings.HasPrefix(text, "#") {
 			parts := prompt.FindStringSubmatch(text)
 			l := line{host: parts[1], command: parts[2]}
@@ -62,12 +65,15 @@ func pageCommands(t *testing.T) (lines []line) {
 }
 
 func TestThePageHasTenCommandsAtMostAndEditsNoFile(t *testing.T) {
-	assert.NotEmpty(t, pageCommands(t))
+	assert.NotEmpty(t, pageCommands(t, firstPage))
+	assert.NotEmpty(t, pageCommands(t, disasterPage))
 }
 
-// setUpAsThePageSays types the page's commands, with nothing replaced but the store, its keys and the tokens.
-func (t *trial) setUpAsThePageSays() {
-	began, lines := time.Now(), pageCommands(t.T)
+func (t *trial) setUpAsThePageSays() { t.typeCommands(pageCommands(t.T, firstPage)) }
+
+// typeCommands types a page's commands, with nothing replaced but the store, its keys and the tokens.
+func (t *trial) typeCommands(lines []line) {
+	began := time.Now()
 	exports := map[string]string{}
 	var tokens []string
 	for _, l := range lines {
@@ -152,7 +158,7 @@ func gettingStarted(t *trial) {
 	t.run(t.desk(), `mkdir -p /srv/shop; cat >/srv/shop/index.php <<'END'
 <?php
 [$user, $password] = ['shop', 'shop-secret'];
-`+codeBlock(t.T, "php", "$db = ")+`
+`+codeBlock(t.T, firstPage, "php", "$db = ")+`
 $db->exec('CREATE TABLE IF NOT EXISTS visits (id SERIAL PRIMARY KEY)');
 $db->exec('INSERT INTO visits VALUES ()');
 echo $db->query('SELECT @@hostname')->fetchColumn();

@@ -33,7 +33,6 @@ const (
 	stockReleased
 )
 
-// The backups come before the first rewind, which spoils them: see snapshotAfterRewind.
 var scenarios = []struct {
 	name string
 	from beginning
@@ -74,6 +73,7 @@ var scenarios = []struct {
 	{"ansible", stock, ansibleEnrolls},
 	{"puppet-and-cloud-init", stock, puppetAndCloudInitEnroll},
 	{"roles-by-files", stock, rolesByFiles},
+	{"everything-is-gone", stock, everythingIsGone},
 	{"package-install", stock, packageInstall},
 	{"failed-first-start", stock, failedFirstStart},
 	{"adopt-doctor-auto", stock, adoptDoctorAuto},
@@ -122,8 +122,6 @@ func TestScenarios(t *testing.T) {
 		result := "passed"
 		if !passed {
 			result = "FAILED"
-		} else if this.known {
-			result = "KNOWN FAILURE"
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", scenario.name, result, this.figures, time.Since(began).Round(time.Second),
 			strings.Join(this.notes, "; "))

@@ -51,7 +51,6 @@ type trial struct {
 
 	figures string // three columns of the summary
 	notes   []string
-	known   bool
 }
 
 func (t *trial) progress(text string) { t.Log(text) }
@@ -305,15 +304,4 @@ func (t *trial) note(format string, args ...any) {
 	t.Helper()
 	t.Logf(format, args...)
 	t.notes = append(t.notes, fmt.Sprintf(format, args...))
-}
-
-// knownFailure takes the result of a check that the product is known to fail, with an error that matches symptom. The scenario
-// turns red when the check passes, so that the mark goes with the fault.
-func (t *trial) knownFailure(fault, symptom string, err error) {
-	t.Helper()
-	require.Error(t, err, "this was a known failure and passes now; require it to pass: %s", fault)
-	require.Regexp(t, symptom, err.Error(), "this is not the known failure: %s", fault)
-	t.known = true
-	t.note("%s", fault)
-	t.Log(err)
 }

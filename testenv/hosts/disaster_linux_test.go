@@ -1,0 +1,92 @@
+package hosts
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// everythingIsGone destroys all hosts under writes, and types the run book on new ones. Only the store and the backups' key are left.
+func everythingIsGone(t *trial) {
+	identity, err := age.GenerateX25519Identity()
+	require.NoError(t, err)
+	takeKeyFromSafe := "echo " + identity.String() + " >identity.txt"
+	t.run(t.db(4), takeKeyFromSafe)
+	lines := pageCommands(t.T, firstPage)
+	lines[slices.IndexFunc(lines, func(l line) bool { return l.host == "db4" })].command += " --identity identity.txt"
+	t.typeCommands(lines)
+	t.createShop(t.master())
+	t.ledger = startLedger(t.site, proxy)
+	t.switchover() // the store then has a later epoch than the new chain
+	t.snapshotNow()
+	t.sql(t.master(), "ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY 'forgotten'") // it is in the binary log only
+	t.awaitWrites()
+	shipped := time.Now()
+	t.awaitShipped(shipped)
+
+	lost := time.Now()
+	require.NoError(t, Each(t.site.Hosts, func(h *Host) error { return h.PowerOff(t.Context()) }))
+	t.ledger.gate.Lock()
+	func() {
+		defer t.ledger.gate.Unlock()
+		t.replaceAllHosts()
+		t.each([]*Host{t.db(1), t.db(4)}, takeKeyFromSafe)
+		t.initIsRefused("", "another installation publishes in this store")
+		t.initIsRefused("--from-backup", "identity")
+		t.killInitInReplay()
+		t.typeCommands(pageCommands(t.T, disasterPage))
+		ids := strings.Fields(t.sql(t.master(), "SELECT id FROM shop.ledger"))
+		require.NoError(t, t.hasAllUntil(shipped, ids))
+		assert.NoError(t, t.hasAllUntil(lost.Add(-15*time.Second), ids), "the recovery point objective")
+		t.note("%s; %d acknowledged writes were not shipped", t.setUp, t.ledger.keepOnly(ids))
+	}()
+	t.mark()
+	t.awaitWrites()
+	t.run(t.desk(), "failoverd doctor shop; grep -q '^encryption:' /etc/failoverd/dump.yaml")
+	t.run(t.db(1), "mysql --defaults-file=/etc/mysql/debian.cnf --execute 'DO 0'")
+	assert.Empty(t, t.sql(t.db(1), "SELECT User FROM mysql.user WHERE User = 'failoverd_restore'"))
+	t.switchover()
+	t.awaitWrites()
+	moment := time.Now()
+	t.awaitShipped(moment)
+	require.NoError(t, t.restoreHasAllUntil(moment, ""))
+	if drill := t.product().Copies.Drill; drill != nil {
+		assert.True(t, drill.Passed, drill.Why)
+	}
+}
+
+// replaceAllHosts brings new hosts with the package, and forgets the operator's certificate.
+func (t *trial) replaceAllHosts() {
+	for _, name := range []string{"files", "operator.env"} {
+		require.NoError(t, os.RemoveAll(filepath.Join(t.site.Share, name)))
+	}
+	require.NoError(t, Each(t.site.Hosts, func(h *Host) error { return h.Replace(t.Context()) }))
+	_, err := t.site.Install(t.Context(), t.thisPackage(), t.site.Hosts...)
+	require.NoError(t, err)
+}
+
+// killInitInReplay begins the recovery, and kills it when the snapshot is loaded. Without --from-backup init does not go on from there.
+func (t *trial) killInitInReplay() {
+	t.run(t.db(1), initCommand+` --from-backup --identity identity.txt &>/tmp/init.log &
+		until mysql --skip-column-names --execute 'SELECT @@gtid_purged' 2>/dev/null | grep -q :; do kill -0 $!; sleep 0.02; done
+		kill -KILL $!`)
+	said, err := t.try(t.db(1), initCommand)
+	require.Error(t, err)
+	assert.Contains(t, said, "unfinished restore")
+}
+
+// initIsRefused sees that init with these flags gives a reason, and leaves the host as it is.
+func (t *trial) initIsRefused(flags, reason string) {
+	t.Helper()
+	said, err := t.try(t.db(1), initCommand+" "+flags)
+	require.Error(t, err)
+	t.Log(said)
+	assert.Contains(t, said, reason)
+	t.run(t.db(1), "test ! -e /etc/failoverd/ca.crt")
+}
