@@ -29,7 +29,8 @@ func (c *cli) addCommands(root *cobra.Command) {
 		c.addServerCommand(), c.rebuildCommand(), c.maintenanceCommand(), c.markDeadCommand(), c.makeCandidateCommand(), c.handOverCommand()))
 	section("Products", c.adoptCommand(), c.applyCommand(), c.inventoryCommand(), c.rollingRestartCommand())
 	section("Backups", commandGroup("backup", "Take, list, verify and restore backups in object stores",
-		append(append([]*cobra.Command{c.backupRunCommand()}, c.snapshotCommands()...), c.restoreCommand(), c.drillCommand())...))
+		append(append([]*cobra.Command{c.backupRunCommand()}, c.snapshotCommands()...), c.backupLogCommand(), c.restoreCommand(),
+			c.backupExportCommand(), c.drillCommand())...))
 	section("Watchers", watchers)
 	section("Set up", c.initCommand(), c.enrollCommand(), c.tokenCommand(), c.grantsCommand(), c.tlsCommand(), c.keyCommand(),
 		c.storeCommand(), c.notifyCommand())

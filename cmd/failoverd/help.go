@@ -59,6 +59,10 @@ func printOverview(out io.Writer, root *cobra.Command) {
 		line := strings.Join(names, ", ")
 		if len(commands) == 1 && commands[0].HasSubCommands() { // a group that has a heading to itself has room for its subcommands
 			line += " [" + strings.Join(subcommandNames(commands[0]), "|") + "]"
+			if room := 80 - 12; len(line) > room { // the rest goes below the first subcommand
+				cut := strings.LastIndexByte(line[:room], '|') + 1
+				line = line[:cut] + "\n" + strings.Repeat(" ", 12+len(names[0])+2) + line[cut:]
+			}
 		}
 		fmt.Fprintf(out, "  %-10s%s\n", section.Title, line)
 	}

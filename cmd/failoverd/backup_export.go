@@ -1,0 +1,168 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/app/dump"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// exportFlags holds the flags of an export. Those that choose the backup are a restore's.
+type exportFlags struct {
+	point             restoreFlags
+	dir               string
+	tables, databases []string
+	only              []snapshot.TableID
+}
+
+func (c *cli) backupExportCommand() *cobra.Command {
+	var e exportFlags
+	cmd := &cobra.Command{
+		Use:   "export PRODUCT --to DIR",
+		Short: "Write a backup as files that mysql and mysqlbinlog load, without failoverd",
+		Long: `Writes the newest snapshot as SQL, and all of the binary log after it as binary log files.
+MySQL's own programs load them into an empty server; the commands are printed, and are in
+README.txt. --to-time, --to-gtid and --before end the log earlier. --snapshot writes one
+snapshot without the log. The command needs only the stores.
+
+--database and --table write only these, as the snapshot has them: without the log, the
+accounts and the GTIDs. The server that loads them may hold other data.
+
+The directory must be new or empty. The files are not encrypted and hold the hashes of
+passwords, so only their owner may read them. They get their names when all are complete.
+A physical base backup cannot be exported: a logical snapshot is taken instead.`,
+		Example: `  failoverd backup export shop --to /srv/export
+  failoverd backup export shop --to /srv/export --to-time 2026-11-28T19:04:59Z
+  failoverd backup export shop --to /srv/orders --snapshot 20261128T190000Z --table shop.orders`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := e.parse(); err != nil {
+				return usageError(err)
+			}
+			return c.exportBackup(cmd.Context(), args[0], e)
+		},
+	}
+	r := &e.point
+	formatFlag(cmd, &r.output)
+	r.from.flags(cmd)
+	f := cmd.Flags()
+	f.StringVar(&e.dir, "to", "", "the `directory` for the files, new or empty")
+	f.StringVar(&r.id, "snapshot", "", "this snapshot, given by its `name` or the beginning of it, without the log unless a point is given")
+	f.StringVar(&r.toTime, "to-time", "", "end the log at this `time`, such as 2026-11-28T19:04:59Z or 19:04:59 (UTC, today)")
+	f.StringVar(&r.toGTID, "to-gtid", "", "end the log once it has this GTID `set`")
+	f.StringVar(&r.before, "before", "", "end the log before the transaction with this `GTID`")
+	f.Uint64Var(&r.timeline, "timeline", 0, "follow the timeline with this `number`, not the current one")
+	f.BoolVar(&r.diverged, "include-diverged", false, "also transactions that did not survive a promotion")
+	f.StringSliceVar(&e.tables, "table", nil, "only this table with its triggers, `database.table`; can be repeated")
+	f.StringSliceVar(&e.databases, "database", nil, "only the database of this `name`; can be repeated")
+	_ = cmd.MarkFlagRequired("to")
+	cmd.MarkFlagsMutuallyExclusive("to-time", "to-gtid", "before")
+	return cmd
+}
+
+// partial says that only a part of the server is asked for.
+func (e *exportFlags) partial() bool { return len(e.tables)+len(e.databases) > 0 }
+
+// parse reads what was typed.
+func (e *exportFlags) parse() (err error) {
+	if e.dir == "" {
+		return errors.New("--to is empty")
+	}
+	if e.only, err = parseTables(e.tables); err != nil {
+		return err
+	}
+	if err := e.point.parse(); err != nil {
+		return err
+	}
+	if w := e.point.wanted(); e.partial() && (!w.ToTime.IsZero() || !w.ToGTIDs.Empty() || !w.Before.Empty()) {
+		return errors.New("--table and --database are exported as a snapshot has them, for the binary log is of the whole server. " +
+			"For a point in time export everything, or use \"failoverd backup restore --table\"")
+	}
+	return nil
+}
+
+// exportOutput is what an export prints with -o json or -o yaml.
+type exportOutput struct {
+	Snapshot     string    `json:"snapshot"`
+	Store        string    `json:"store"`
+	Timeline     uint64    `json:"timeline"`
+	Point        time.Time `json:"point"`
+	Transactions int64     `json:"transactions"`
+	Last         time.Time `json:"last,omitzero"` // commit time of the last exported transaction
+	Warnings     []string  `json:"warnings,omitempty"`
+	Directory    string    `json:"directory"`
+	dump.Exported
+}
+
+// exportBackup chooses a backup, writes it and prints how to load it.
+func (c *cli) exportBackup(ctx context.Context, product string, e exportFlags) error {
+	repository, _, err := c.openRepository(ctx, e.point.from, product)
+	if err != nil {
+		return err
+	}
+	wanted := e.point.wanted()
+	wanted.LeasePurpose, wanted.SnapshotOnly = "export", wanted.SnapshotOnly || e.partial()
+	choice, err := restore.Choose(ctx, repository, wanted)
+	defer choice.Release()
+	if err != nil {
+		return c.noChoice(err, product, choice.Manifest, e.point)
+	}
+	m := choice.Manifest
+	contents, err := choice.Contents(ctx)
+	if err != nil {
+		return err
+	}
+	if e.partial() {
+		if contents, err = contents.Part(e.only, e.databases); err != nil {
+			return exitf(exitUsage, "%s", err).withHint("\"failoverd backup show %s %s\" lists its tables", product, m.ID)
+		}
+	}
+	if e.point.output == asTable {
+		c.sayPlan(choice)
+	}
+	done := exportOutput{Snapshot: m.ID, Store: choice.From.Name, Timeline: choice.Timeline.Number, Point: m.Point, Warnings: m.Warnings,
+		Directory: e.dir}
+	if h := choice.History; h != nil {
+		done.Transactions, done.Last = h.GTIDs.Count(), h.Last
+	}
+	line, began := c.newProgressLine(), time.Now()
+	progress := func(bytes int64) { line.show("exporting: " + progressText(bytes, 0, time.Since(began))) }
+	done.Exported, err = dump.Export{Dir: e.dir, Progress: progress}.Write(ctx, choice, contents)
+	line.end()
+	switch {
+	case errors.Is(err, dump.ErrNotEmpty):
+		return exitf(exitRefused, "%s", err).withHint("name another directory with --to")
+	case err != nil:
+		return exitf(exitFailed, "%s", explainError(ctx, err).message).withHint("nothing was exported: the unfinished files are removed")
+	case e.point.output != asTable:
+		return c.encode(e.point.output, done)
+	}
+	c.printExported(done, e.partial())
+	return nil
+}
+
+func (c *cli) printExported(done exportOutput, partial bool) {
+	what := fmt.Sprintf("%s, %s rows", several(done.Tables, "table"), groupText(done.Rows))
+	if done.Transactions > 0 {
+		what += fmt.Sprintf(", and %s up to %s", several(int(done.Transactions), "transaction"), at(done.Last))
+	} else {
+		what += ", as of " + at(done.Point)
+	}
+	c.printf("%s %s: %s\n", c.paint(console.Good, "exported"), console.Size(done.Bytes), what)
+	server := "an empty server"
+	if partial {
+		server = "a server without these tables"
+	}
+	c.sayf("", "Load it into %s. Give each mysql an account with all privileges, for example -h HOST -u root -p:", server)
+	c.printf("  cd %s\n", commandWord(done.Directory))
+	for _, command := range done.Commands { // not wrapped, for they are to be copied
+		c.printf("  %s\n", command)
+	}
+}

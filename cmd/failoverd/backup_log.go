@@ -1,0 +1,238 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/mysql/summary"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/search"
+)
+
+const (
+	// aroundSpan is how far --around looks to each side.
+	aroundSpan = 5 * time.Minute
+	// logLines is the most transactions that are listed for a person.
+	logLines = 30
+)
+
+// logFlags holds the flags of "backup log", and the values that are parsed from them.
+type logFlags struct {
+	from                             repositoryFlags
+	sinceText, untilText, aroundText string
+	tables, kinds                    []string
+	all                              bool
+	output                           format
+	request                          binlog.ScanRequest
+	filter                           search.Filter
+	around                           time.Time
+}
+
+func (c *cli) backupLogCommand() *cobra.Command {
+	var l logFlags
+	cmd := &cobra.Command{
+		Use:   "log PRODUCT",
+		Short: "Search the stored binary log for a mistake, and print the command that undoes it",
+		Long: `Lists the transactions of the stored binary log: time, GTID, kind, table, row count, and
+the text of statements. It needs only the stores. All times are UTC; a time that you give
+may name another zone, as 2026-11-28T14:03:00+01:00 does.
+
+If more than 30 transactions match, it shows the largest of each table and kind, so that
+one DROP or one large DELETE stands out among millions of writes. --all lists every one,
+and so do -o json and -o yaml. At the end it names the transactions that destroyed the
+most, each with the restore that brings its tables back.
+
+--table also finds DROP, TRUNCATE, RENAME and ALTER of the table, and DROP DATABASE.
+--min-rows keeps these, for the log does not say how many rows a statement changed.
+Passwords, hashes and the values of rows are never printed.`,
+		Example: `  failoverd backup log shop --around 14:03
+  failoverd backup log shop --around 14:03 --table shop.orders
+  failoverd backup log shop --since 2026-11-28T00:00:00Z --kind update,delete --min-rows 1000
+  failoverd backup log shop --database shop --kind ddl -o json`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if err := l.parse(time.Now()); err != nil {
+				return usageError(err)
+			}
+			if l.request.Repository, _, err = c.openRepository(cmd.Context(), l.from, args[0]); err != nil {
+				return err
+			}
+			return c.searchLog(cmd.Context(), l)
+		},
+	}
+	formatFlag(cmd, &l.output)
+	l.from.flags(cmd)
+	f := cmd.Flags()
+	f.StringVar(&l.sinceText, "since", "", "from this `time`, such as 2026-11-28T14:00:00Z or 14:00 (UTC, today)")
+	f.StringVar(&l.untilText, "until", "", "up to this `time`")
+	f.StringVar(&l.aroundText, "around", "", "from 5 minutes before this `time` to 5 minutes after it")
+	f.StringSliceVar(&l.tables, "table", nil, "only changes of this table, `database.table`; can be repeated")
+	f.StringSliceVar(&l.filter.Databases, "database", nil, "only changes in the database of this `name`; can be repeated")
+	f.StringSliceVar(&l.kinds, "kind", nil, "only these `kinds`: "+strings.Join(search.KindWords(), ", "))
+	f.Int64Var(&l.filter.MinRows, "min-rows", 0, "only changes of at least this `number` of rows in a table")
+	f.Uint64Var(&l.request.Timeline, "timeline", 0, "the `number` of the timeline to read (the current one)")
+	f.BoolVar(&l.all, "all", false, "list every transaction that matches")
+	_ = cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(search.KindWords(), cobra.ShellCompDirectiveNoFileComp))
+	cmd.MarkFlagsMutuallyExclusive("around", "since")
+	cmd.MarkFlagsMutuallyExclusive("around", "until")
+	return cmd
+}
+
+// parse reads what was typed.
+func (l *logFlags) parse(now time.Time) (err error) {
+	for _, t := range []struct {
+		flag, text string
+		to         *time.Time
+	}{{"--since", l.sinceText, &l.request.Since}, {"--until", l.untilText, &l.request.Until}, {"--around", l.aroundText, &l.around}} {
+		if t.text == "" {
+			continue
+		}
+		if *t.to, err = moment(t.text, now); err != nil {
+			return fmt.Errorf("%s %q is not a time such as 2026-11-28T14:03:00Z, 2026-11-28T15:03:00+01:00, or 14:03 for today in UTC",
+				t.flag, t.text)
+		}
+	}
+	if !l.around.IsZero() {
+		l.request.Since, l.request.Until = l.around.Add(-aroundSpan), l.around.Add(aroundSpan)
+	}
+	switch r := l.request; {
+	case !r.Until.IsZero() && r.Until.Before(r.Since):
+		return fmt.Errorf("--until %s is before --since %s", at(r.Until), at(r.Since))
+	case l.filter.MinRows < 0:
+		return fmt.Errorf("--min-rows %d is below 0", l.filter.MinRows)
+	case slices.Contains(l.filter.Databases, ""):
+		return errors.New("--database is empty")
+	}
+	if l.filter.Kinds, err = search.ParseKinds(l.kinds); err != nil {
+		return fmt.Errorf("--kind: %w", err)
+	}
+	l.filter.Tables, err = parseTables(l.tables)
+	return err
+}
+
+// logFindings is what a search says after its transactions.
+type logFindings struct {
+	// Complete is false if the search was interrupted or failed.
+	Complete bool      `json:"complete"`
+	Timeline uint64    `json:"timeline"`
+	Begins   time.Time `json:"begins,omitzero"`
+	Ends     time.Time `json:"ends,omitzero"`
+	Gaps     []string  `json:"gaps"`
+	LeftOut  string    `json:"leftOut,omitempty"` // GTIDs that did not survive a promotion
+	Read     int64     `json:"read"`
+	Matched  int64     `json:"matched"`
+	Undo     []logUndo `json:"undo"`
+}
+
+// logUndo is a transaction that may be the mistake, and the command that brings back what it destroyed.
+type logUndo struct {
+	search.Transaction
+	Command string `json:"command"`
+}
+
+// searchLog reads the stored log and prints what matches. After a failure it still prints what it found until then.
+func (c *cli) searchLog(ctx context.Context, l logFlags) error {
+	list := search.Shortlist{Size: logLines, Near: l.around}
+	printer := c.newLogPrinter(l.output)
+	streams := l.all || l.output != asTable
+	line := c.newProgressLine()
+	var found logFindings
+	var shown time.Time
+	reader := summary.NewReader(func(t search.Transaction) error {
+		if found.Read++; !streams && time.Since(shown) > pollEvery {
+			shown = time.Now()
+			line.show(fmt.Sprintf("at %s: %s transactions read, %s match", at(t.Committed), groupText(found.Read), groupText(list.Seen)))
+		}
+		t, matches := l.filter.Apply(t)
+		if !matches {
+			return nil
+		}
+		if list.Add(t); streams {
+			return printer.transaction(t)
+		}
+		return nil
+	})
+	scanned, err := binlog.Scan(ctx, l.request, reader.Event)
+	line.end()
+	switch {
+	case errors.Is(err, snapshot.ErrNoTimeline):
+		return usageError(err)
+	case err != nil && found.Read == 0:
+		return err
+	case err == nil && found.Read == 0 && scanned.Ends.IsZero() && len(scanned.Gaps) == 0:
+		product := l.request.Repository.Product
+		return exitf(exitFailed, "the stores hold no binary log of %s on timeline %d", product, scanned.Timeline.Number).
+			withHint("\"failoverd backup ls %s\" lists what they hold; the dump service ships the log", product)
+	}
+	found.Complete, found.Matched = err == nil, list.Seen
+	found.Timeline, found.Begins, found.Ends = scanned.Timeline.Number, scanned.Begins, scanned.Ends
+	found.Gaps, found.LeftOut = append([]string{}, scanned.Gaps...), scanned.LeftOut.String()
+	found.Undo = []logUndo{}
+	for _, t := range list.Suspects() {
+		found.Undo = append(found.Undo, logUndo{t, l.undoCommand(t)})
+	}
+	if !streams {
+		for _, t := range list.Transactions() {
+			if err := printer.transaction(t); err != nil {
+				return err
+			}
+		}
+	}
+	return errors.Join(err, printer.finish(found, l))
+}
+
+// undoCommand is the restore of what a transaction destroyed, from the same stores and timeline.
+func (l logFlags) undoCommand(t search.Transaction) string {
+	var chosen []string
+	for _, change := range t.Changes {
+		tables := l.filter.TablesIn(change)
+		if change.Table != "" {
+			tables = []snapshot.TableID{{Database: change.Database, Name: change.Table}}
+		}
+		if !change.Destroys {
+			continue
+		}
+		for _, id := range tables {
+			chosen = append(chosen, "--table "+listWord(id.String()))
+		}
+		if len(tables) == 0 {
+			chosen = append(chosen, "--database "+listWord(change.Database))
+		}
+	}
+	slices.Sort(chosen)
+	words := slices.Concat([]string{"failoverd backup restore", commandWord(l.request.Repository.Product)}, slices.Compact(chosen),
+		[]string{"--before", t.GTID})
+	if l.request.Timeline != 0 {
+		words = append(words, "--timeline", strconv.FormatUint(l.request.Timeline, 10))
+	}
+	if l.from.config != "" {
+		words = append(words, "--config", commandWord(l.from.config))
+	}
+	for _, store := range l.from.stores {
+		words = append(words, "--store", listWord(store))
+	}
+	if l.from.identity != "" {
+		words = append(words, "--identity", commandWord(l.from.identity))
+	}
+	return strings.Join(append(words, "--into MASTER:3306 --replace"), " ")
+}
+
+// parseTables reads the values of --table.
+func parseTables(texts []string) (ids []snapshot.TableID, err error) {
+	for _, text := range texts {
+		database, name, ok := strings.Cut(text, ".")
+		if !ok || database == "" || name == "" {
+			return nil, fmt.Errorf("--table %q is not database.table", text)
+		}
+		ids = append(ids, snapshot.TableID{Database: database, Name: name})
+	}
+	return ids, nil
+}

@@ -1,0 +1,184 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/snapshot/search"
+)
+
+// logPrinter prints the transactions of "backup log" one by one, so that a list of any length needs no memory.
+type logPrinter struct {
+	*cli
+	output format
+	count  int64
+}
+
+func (c *cli) newLogPrinter(output format) *logPrinter { return &logPrinter{cli: c, output: output} }
+
+// transaction prints one. Its error ends the search, for example when the reader of a pipe has gone.
+func (p *logPrinter) transaction(t search.Transaction) error {
+	p.count++
+	if p.output == asTable {
+		_, err := fmt.Fprint(p.out, p.lines(t))
+		return err
+	}
+	text, err := jsonLine(t)
+	if err != nil {
+		return err
+	}
+	before := map[format][2]string{asJSON: {"{\"transactions\": [\n  ", ",\n  "}, asYAML: {"transactions:\n- ", "\n- "}}[p.output]
+	_, err = fmt.Fprint(p.out, before[min(p.count-1, 1)], text)
+	return err
+}
+
+// jsonLine is a value as one line of JSON, which is YAML too.
+func jsonLine(value any) (string, error) {
+	var b bytes.Buffer
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return printableJSON(strings.TrimSpace(b.String())), err
+}
+
+// lines has a line for each change, and one for each statement. Names are never cut, because people give them to commands.
+func (p *logPrinter) lines(t search.Transaction) string {
+	const layout = "%-23s  %-46s  %s  %9s  %s"
+	var lines []string
+	if p.count == 1 {
+		lines = append(lines, p.paint(console.Dim, fmt.Sprintf(layout, "TIME (UTC)", "GTID", "KIND    ", "ROWS", "TABLE")))
+	}
+	when, gtid := t.Committed.Format("2006-01-02 15:04:05.000"), t.GTID
+	for i, c := range t.Changes {
+		rows, style := "-", console.Plain
+		if c.Rows > 0 {
+			rows = groupText(c.Rows)
+		}
+		if c.Destroys && c.Statement != "" {
+			style = console.Bad
+		}
+		kind := p.paint(style, fmt.Sprintf("%-8s", c.Kind))
+		lines = append(lines, strings.TrimRight(fmt.Sprintf(layout, when, gtid, kind, rows, printable(c.Name())), " "))
+		if c.Statement != "" && (i == len(t.Changes)-1 || t.Changes[i+1].Statement != c.Statement) {
+			lines = append(lines, "    "+console.Cut(printable(c.Statement), 2*pageWidth))
+		}
+		when, gtid = "", ""
+	}
+	return strings.Join(lines, "\n") + "\n"
+}
+
+// finish prints what follows the transactions.
+func (p *logPrinter) finish(found logFindings, l logFlags) error {
+	if p.output == asTable {
+		p.sayFindings(found, l)
+		return nil
+	}
+	text, err := jsonLine(found)
+	switch {
+	case err != nil:
+		return err
+	case p.output == asJSON && p.count == 0:
+		p.printf("{\"transactions\": [], %s\n", text[1:])
+	case p.output == asJSON:
+		p.printf("\n], %s\n", text[1:])
+	default:
+		return p.finishYAML(text)
+	}
+	return nil
+}
+
+// finishYAML prints the members of a JSON object after the list of transactions.
+func (p *logPrinter) finishYAML(object string) error {
+	if p.count == 0 {
+		p.printf("transactions: []")
+	}
+	p.println()
+	members := json.NewDecoder(strings.NewReader(object))
+	_, err := members.Token()
+	for err == nil && members.More() {
+		var name json.Token
+		var value json.RawMessage
+		if name, err = members.Token(); err == nil {
+			err = members.Decode(&value)
+			p.printf("%s: %s\n", name, value)
+		}
+	}
+	return err
+}
+
+func (p *logPrinter) sayFindings(found logFindings, l logFlags) {
+	if p.count > 0 {
+		p.println()
+	}
+	p.sayf("", "Searched %s: %s of %s transactions match.", spanText(l.request.Since, l.request.Until), groupText(found.Matched),
+		groupText(found.Read))
+	if p.count < found.Matched {
+		p.sayf("", "The list has %d of them: the largest of each table and kind. --table, --kind and --min-rows narrow the search; "+
+			"--all lists every one.", p.count)
+	}
+	switch {
+	case !found.Complete:
+		p.say("", p.paint(console.Warn, "The search did not reach its end."))
+	case found.Begins.IsZero():
+		p.sayf("", "The stored log of timeline %d ends at %s.", found.Timeline, at(found.Ends))
+	default:
+		p.sayf("", "The stored log of timeline %d begins at %s and ends at %s.", found.Timeline, at(found.Begins), at(found.Ends))
+	}
+	for _, g := range found.Gaps {
+		p.say(p.paint(console.Warn, "gap")+": ", printable(g))
+	}
+	if found.LeftOut != "" {
+		p.sayf(p.paint(console.Warn, "left out")+": ", "%s did not survive a promotion", found.LeftOut)
+	}
+	if found.Matched == 0 && (!l.request.Since.IsZero() || !l.request.Until.IsZero()) {
+		p.sayf("", "Times are UTC, and it is %s now. For another day or zone, give a time such as 2026-11-28T15:03:00+01:00.", at(time.Now()))
+	}
+	for _, u := range found.Undo {
+		p.printf("\nTo undo %s at %s:\n", changesText(u.Changes), at(u.Committed))
+		p.printf("  %s\n", u.Command) // not wrapped, for it is to be copied
+		if len(u.Others) > 0 {
+			p.printf("  The same transaction also did %s.\n", changesText(u.Others))
+		}
+	}
+}
+
+// changesText names some changes in a sentence.
+func changesText(changes []search.Change) string {
+	const most = 3
+	var parts []string
+	for _, c := range changes[:min(len(changes), most)] {
+		text := "the " + strings.ToUpper(string(c.Kind)) + " of "
+		if c.Rows == 1 {
+			text += "1 row in "
+		} else if c.Rows > 1 {
+			text += groupText(c.Rows) + " rows in "
+		}
+		if c.Name() == "" {
+			text = "a statement"
+		} else if c.Table == "" {
+			text += "database "
+		}
+		parts = append(parts, text+printable(c.Name()))
+	}
+	if len(changes) > most {
+		parts = append(parts, fmt.Sprintf("and %d more", len(changes)-most))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// spanText names the time between two moments, either of which may be open.
+func spanText(from, to time.Time) string {
+	switch {
+	case from.IsZero() && to.IsZero():
+		return "the whole log"
+	case from.IsZero():
+		return "up to " + at(to)
+	case to.IsZero():
+		return "from " + at(from) + " on"
+	}
+	return "from " + at(from) + " to " + at(to)
+}

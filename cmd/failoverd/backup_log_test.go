@@ -1,0 +1,89 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/goccy/go-yaml"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/search"
+	"github.com/failoverd/failoverd/internal/test/released"
+)
+
+func TestLogAndExportRefuseBadInput(t *testing.T) {
+	s := newShell(t)
+	for line, want := range map[string]string{
+		"log shop --around noon":                         `--around "noon" is not a time`,
+		"log shop --since 14:00 --until 13:00":           "is before --since",
+		"log shop --around 14:00 --since 13:00":          "none of the others can be",
+		"log shop --kind select":                         "is not one of insert",
+		"log shop --table orders":                        "is not database.table",
+		"log shop --min-rows -1":                         "is below 0",
+		"log shop --timeline 7":                          "timeline",
+		"export shop":                                    `"to" not set`,
+		"export shop --to x --table a.b --to-time 14:00": "as a snapshot has them",
+	} {
+		code, _, errs := s.run("backup " + line + " --store file://" + t.TempDir())
+		assert.Equal(t, exitUsage, code, line)
+		assert.Contains(t, errs, want, line)
+	}
+	code, _, errs := s.run("backup log shop --store file://" + t.TempDir())
+	assert.Equal(t, exitFailed, code)
+	assert.Contains(t, errs, "the stores hold no binary log of shop")
+}
+
+func TestTheLogOfAReleaseIsListedInEveryFormat(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, released.Second.Unpack(dir))
+	s, command := newShell(t), "backup log shop --store file://"+filepath.Join(dir, "copies", "store")
+	for _, filter := range []string{"", " --database none"} {
+		var documents [2]struct {
+			Transactions []search.Transaction
+			Matched      int
+			Complete     bool
+		}
+		code, out, errs := s.run(command + filter + " -o json")
+		require.Equal(t, exitDone, code, errs)
+		require.NoError(t, json.Unmarshal([]byte(out), &documents[0]))
+		_, out, _ = s.run(command + filter + " -o yaml")
+		converted, err := yaml.YAMLToJSON([]byte(out))
+		require.NoError(t, err)
+		require.NoError(t, json.Unmarshal(converted, &documents[1]))
+		assert.Equal(t, documents[0], documents[1])
+		assert.True(t, documents[0].Complete)
+		assert.Len(t, documents[0].Transactions, documents[0].Matched)
+		assert.Equal(t, filter == "", documents[0].Matched > 0)
+	}
+	_, out, _ := s.run(command + " --around 2020-01-01T15:03:00+01:00")
+	assert.Contains(t, out, "from 2020-01-01 13:58:00Z to 2020-01-01 14:08:00Z: 0 of 0")
+	assert.Contains(t, out, "begins at 2026-12-25")
+}
+
+func TestADroppedDatabaseIsUndoneAsFarAsItWasAskedFor(t *testing.T) {
+	drop := search.Transaction{GTID: "u:7", Changes: []search.Change{{Kind: search.Drop, Database: "shop", Destroys: true}}}
+	var l logFlags
+	l.request.Repository, l.request.Timeline = &snapshot.Repository{Product: "p"}, 2
+	assert.Equal(t, "failoverd backup restore p --database shop --before u:7 --timeline 2 --into MASTER:3306 --replace", l.undoCommand(drop))
+	l.tables = []string{"shop.my orders", "crm.leads"}
+	require.NoError(t, l.parse(time.Now()))
+	assert.Contains(t, l.undoCommand(drop), "restore p --table 'shop.my orders' --before u:7 ")
+}
+
+func TestAPrintedWordIsReadBackByTheShell(t *testing.T) {
+	for _, text := range []string{"shop.orders", "it's $HOME `x`", "a\x1b[2J\u009b\u202e\\'\nb", "größe"} {
+		word := commandWord(text)
+		assert.Equal(t, word, printable(word))
+		var out bytes.Buffer
+		cmd := exec.CommandContext(t.Context(), "bash", "-c", "printf %s "+word)
+		cmd.Stdout = &out
+		require.NoError(t, cmd.Run())
+		assert.Equal(t, text, out.String())
+	}
+}

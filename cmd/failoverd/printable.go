@@ -1,0 +1,64 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// printable returns a user's text with an escape for each character that a terminal would obey or hide.
+func printable(text string) string {
+	return escapeHidden(text, func(r rune) string { return strings.Trim(strconv.QuoteRuneToASCII(r), "'") })
+}
+
+// printableJSON does the same for one line of JSON, whose encoder escapes only the control characters of ASCII.
+func printableJSON(text string) string {
+	return escapeHidden(text, func(r rune) (escape string) {
+		for _, unit := range utf16.AppendRune(nil, r) {
+			escape += fmt.Sprintf(`\u%04x`, unit)
+		}
+		return escape
+	})
+}
+
+var bareWord = regexp.MustCompile(`^[A-Za-z0-9._/:-]+$`)
+
+// commandWord returns a text as one word of a command line that can be shown on a terminal and copied from there.
+func commandWord(text string) string {
+	switch {
+	case bareWord.MatchString(text):
+		return text
+	case printable(text) == text:
+		return quoted(text)
+	}
+	return "$'" + escapeHidden(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(text), func(r rune) (escape string) {
+		for _, b := range utf8.AppendRune(nil, r) {
+			escape += fmt.Sprintf(`\x%02x`, b)
+		}
+		return escape
+	}) + "'"
+}
+
+func escapeHidden(text string, escape func(rune) string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if unicode.IsGraphic(r) {
+			b.WriteRune(r)
+		} else {
+			b.WriteString(escape(r))
+		}
+	}
+	return b.String()
+}
+
+// listWord is commandWord for a flag that takes a list with commas, which is read as CSV.
+func listWord(text string) string {
+	if strings.ContainsAny(text, ",\"\r\n") {
+		text = `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
+	}
+	return commandWord(text)
+}

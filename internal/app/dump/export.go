@@ -1,0 +1,123 @@
+package dump
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/failoverd/failoverd/internal/mysql/changes"
+	"github.com/failoverd/failoverd/internal/mysql/load"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// Export describes files that MySQL's own programs load. Its Write method makes them from a backup.
+type Export struct {
+	Dir string
+	// Progress hears how many bytes are written. It is called often.
+	Progress func(bytes int64)
+}
+
+// Exported describes the files of an export.
+type Exported struct {
+	Files  []string `json:"files"`
+	Bytes  int64    `json:"bytes"`
+	Tables int      `json:"tables"`
+	Rows   int64    `json:"rows"`
+	// Commands load the files when they are run in their directory, one after the other.
+	Commands []string `json:"commands"`
+}
+
+// The files of an export.
+const (
+	beginFile    = "1-begin.sql"
+	snapshotFile = "2-snapshot.sql"
+	logFiles     = "3-binlog."
+	endFile      = "4-end.sql"
+	readmeFile   = "README.txt"
+)
+
+// client keeps the bytes and the comments of definitions, and takes rows of any size.
+const client = "mysql --binary-mode --comments --max-allowed-packet=1G"
+
+// logFileBytes is the default of max_binlog_size.
+const logFileBytes = 1 << 30
+
+const readme = `Snapshot %s of product %s, MySQL %s.
+Run these commands in this directory, one after the other, and stop at the first that fails.
+Give each mysql the server and an account with all privileges, for example -h HOST -u root -p.
+
+`
+
+// Write writes the chosen snapshot and the binary log after it. After an error, no file has its name.
+func (e Export) Write(ctx context.Context, choice restore.Choice, contents restore.Contents) (done Exported, err error) {
+	dir, err := openExportDir(e.Dir, e.Progress)
+	if err != nil {
+		return done, err
+	}
+	defer func() {
+		if err != nil {
+			dir.discard()
+		}
+	}()
+	file := func(name string, write func(io.Writer) error) error {
+		w, err := dir.next(name)
+		if err != nil {
+			return err
+		}
+		return write(w)
+	}
+	script := load.Script{Job: contents.Job}
+	if choice.History != nil {
+		script.Replayed = choice.History.GTIDs
+	}
+	if err := file(beginFile, script.WriteBegin); err != nil {
+		return done, err
+	}
+	err = file(snapshotFile, func(w io.Writer) error {
+		return script.WriteSnapshot(w, func(id snapshot.TableID) restore.TableRows {
+			rows := contents.Rows(ctx, id)
+			done.Tables, done.Rows = done.Tables+1, done.Rows+rows.Count
+			return rows
+		})
+	})
+	if err != nil {
+		return done, err
+	}
+	done.Commands = []string{"mysql < " + beginFile, client + " < " + snapshotFile}
+	if !script.Replayed.Empty() {
+		if err := writeLog(ctx, choice, dir); err != nil {
+			return done, err
+		}
+		done.Commands = append(done.Commands, "mysqlbinlog --verify-binlog-checksum "+logFiles+"* | "+client)
+	}
+	done.Commands = append(done.Commands, "mysql < "+endFile)
+	if err := file(endFile, script.WriteEnd); err != nil {
+		return done, err
+	}
+	err = file(readmeFile, func(w io.Writer) error {
+		text := fmt.Sprintf(readme, choice.Manifest.ID, choice.Manifest.Product, choice.Manifest.Version)
+		for _, command := range done.Commands {
+			text += command + "\n"
+		}
+		_, err := io.WriteString(w, text)
+		return err
+	})
+	if err != nil {
+		return done, err
+	}
+	done.Files, done.Bytes = dir.names, dir.bytes
+	return done, dir.finish()
+}
+
+func writeLog(ctx context.Context, choice restore.Choice, dir *exportDir) error {
+	number := 0
+	files := changes.FileWriter{MaxBytes: logFileBytes, Next: func() (io.Writer, error) {
+		number++
+		return dir.next(fmt.Sprintf("%s%06d", logFiles, number))
+	}}
+	if err := choice.History.Play(ctx, choice.Manifest.GTIDs, files.Event); err != nil {
+		return err
+	}
+	return files.Flush()
+}

@@ -1,0 +1,109 @@
+package dump
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// ErrNotEmpty means that the directory of an export holds something already.
+var ErrNotEmpty = errors.New("it is not empty, and an export overwrites nothing")
+
+// unfinishedPrefix is before the name of each file until all are written, so that no load command finds it.
+const unfinishedPrefix = "unfinished-"
+
+// exportDir is a directory whose files are private, and get their names only when all of them are on the disk.
+type exportDir struct {
+	path    string
+	made    bool // by this export
+	names   []string
+	current *os.File
+	bytes   int64
+	wrote   func(bytes int64)
+}
+
+// openExportDir makes a directory, or takes an empty one. That may be the root of a file system, with its lost+found.
+func openExportDir(path string, wrote func(bytes int64)) (*exportDir, error) {
+	entries, err := os.ReadDir(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return &exportDir{path: path, made: true, wrote: wrote}, os.MkdirAll(path, 0o700)
+	case err != nil:
+		return nil, err
+	case slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" }):
+		return nil, fmt.Errorf("directory %s: %w", path, ErrNotEmpty)
+	}
+	return &exportDir{path: path, wrote: wrote}, nil
+}
+
+func (d *exportDir) unfinished(name string) string {
+	return filepath.Join(d.path, unfinishedPrefix+name)
+}
+
+// next completes the present file and begins another. Of two exports into one directory, only one gets its first file.
+func (d *exportDir) next(name string) (io.Writer, error) {
+	if err := d.sync(); err != nil {
+		return nil, err
+	}
+	file, err := os.OpenFile(d.unfinished(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	d.current, d.names = file, append(d.names, name)
+	return d, nil
+}
+
+// Write implements io.Writer for the present file.
+func (d *exportDir) Write(p []byte) (int, error) {
+	n, err := d.current.Write(p)
+	d.bytes += int64(n)
+	d.wrote(d.bytes)
+	return n, err
+}
+
+func (d *exportDir) sync() error {
+	file := d.current
+	if d.current = nil; file == nil {
+		return nil
+	}
+	return errors.Join(file.Sync(), file.Close())
+}
+
+// finish gives the files their names. The first comes last: nothing loads without it.
+func (d *exportDir) finish() error {
+	if err := d.sync(); err != nil {
+		return err
+	}
+	dir, err := os.Open(d.path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	for _, name := range slices.Backward(d.names) {
+		final := filepath.Join(d.path, name)
+		if _, err := os.Lstat(final); err == nil {
+			return fmt.Errorf("directory %s: %w", d.path, ErrNotEmpty)
+		}
+		if err := errors.Join(os.Rename(d.unfinished(name), final), dir.Sync()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// discard removes the unfinished files of a failed export. What it cannot remove says by its name what it is.
+func (d *exportDir) discard() {
+	if d.current != nil {
+		d.current.Close()
+	}
+	for _, name := range d.names {
+		os.Remove(d.unfinished(name))
+	}
+	if d.made {
+		os.Remove(d.path)
+	}
+}

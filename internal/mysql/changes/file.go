@@ -1,0 +1,95 @@
+package changes
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+)
+
+// FileWriter writes events as binary log files that mysqlbinlog reads. A file begins with the first transaction of another
+// format description, and with the first after MaxBytes, as with max_binlog_size.
+type FileWriter struct {
+	// Next returns the next file. The one before it is complete by then.
+	Next     func() (io.Writer, error)
+	MaxBytes int64
+
+	out             *bufio.Writer
+	format, written []byte // the format description of the events that come, and that of the file
+	size            int64
+	event           []byte
+}
+
+// The places in an event's header (MySQL source documentation, "Binlog Event Header").
+const (
+	positionAt    = 13
+	checksumBytes = replication.BinlogChecksumLength
+)
+
+// Event writes the next event.
+func (w *FileWriter) Event(e binlog.Event) error {
+	if len(e.Raw) < replication.EventHeaderSize+checksumBytes+1 && e.Format || len(e.Raw) < replication.EventHeaderSize {
+		return fmt.Errorf("binary log: an event of %d bytes", len(e.Raw))
+	}
+	if e.Format {
+		w.format = continued(e.Raw)
+		w.format[flagsAt] &^= byte(replication.LOG_EVENT_BINLOG_IN_USE_F) // or mysqlbinlog warns of a crash
+		return nil
+	}
+	if e.Begins && w.format != nil && (w.out == nil || w.size >= w.MaxBytes || !sameFormat(w.format, w.written)) {
+		if err := w.begin(); err != nil {
+			return err
+		}
+	}
+	if w.out == nil {
+		return errors.New("binary log: it does not begin with a format description and a transaction")
+	}
+	return w.write(e.Raw, replication.BinlogChecksum(w.written[len(w.written)-checksumBytes-1]) == replication.BINLOG_CHECKSUM_ALG_CRC32)
+}
+
+// sameFormat compares two format descriptions without their headers and checksums, which differ from file to file.
+func sameFormat(a, b []byte) bool {
+	return bytes.Equal(a[replication.EventHeaderSize:len(a)-checksumBytes], b[replication.EventHeaderSize:len(b)-checksumBytes])
+}
+
+func (w *FileWriter) begin() error {
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	file, err := w.Next()
+	if err != nil {
+		return err
+	}
+	w.out, w.written, w.size = bufio.NewWriterSize(file, 256<<10), w.format, int64(len(replication.BinLogFileHeader))
+	if _, err := w.out.Write(replication.BinLogFileHeader); err != nil {
+		return err
+	}
+	return w.write(w.written, true) // this one has a checksum even if the others have none
+}
+
+// write gives an event its position in this file, and the checksum that follows from it.
+func (w *FileWriter) write(raw []byte, checksum bool) error {
+	w.size += int64(len(raw))
+	w.event = append(w.event[:0], raw...)
+	binary.LittleEndian.PutUint32(w.event[positionAt:], uint32(w.size))
+	if body := len(raw) - checksumBytes; checksum {
+		binary.LittleEndian.PutUint32(w.event[body:], crc32.ChecksumIEEE(w.event[:body]))
+	}
+	_, err := w.out.Write(w.event)
+	return err
+}
+
+// Flush completes the present file.
+func (w *FileWriter) Flush() error {
+	if w.out == nil {
+		return nil
+	}
+	return w.out.Flush()
+}

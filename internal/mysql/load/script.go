@@ -1,0 +1,244 @@
+package load
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Script writes a snapshot as SQL for the mysql client. It has three parts, each for a session of its own, because a
+// session takes max_allowed_packet at its start and the binary log goes in before the last.
+type Script struct {
+	// Job is what to write. With Job.Single it is a part of a server: the script then leaves accounts and GTIDs alone, and
+	// its statements are logged like any client's.
+	Job restore.Job
+	// Replayed are the transactions that are applied between the snapshot and the end.
+	Replayed topology.GTIDSet
+}
+
+// WriteBegin writes the part that refuses an unfit server, and prepares a fit one.
+func (s Script) WriteBegin(to io.Writer) error {
+	w := s.newWriter(to, "Prepares the server")
+	w.expect(noExportSQL, "it holds an unfinished load. Drop what was loaded and the database "+scriptDatabase+"; then restart the server")
+	if want, known := s.Job.Schema.Settings["lower_case_table_names"]; known && !s.Job.Single {
+		w.expect("@@lower_case_table_names = "+settingText(want), "it must be initialized with lower_case_table_names="+want)
+	}
+	globals := maps.Clone(scriptGlobals)
+	if s.Job.Single {
+		for _, t := range s.Job.Schema.Tables {
+			w.expect("NOT "+tableThere(t.ID()), fmt.Sprintf("it has a table %s already", t.ID()))
+		}
+	} else {
+		w.expect("NOT EXISTS ("+databasesSQL+")", "it is not empty")
+		w.expect("NOT EXISTS ("+linksSQL+") AND ("+followersSQL+") = 0", "it is a replica or has one; this load is not replicated")
+		w.expect(fmt.Sprintf(lacksGTIDsSQL, sqltext.String(s.Job.GTIDs.Union(s.Replayed).String())),
+			"its gtid_executed has transactions of this export. RESET BINARY LOGS AND GTIDS clears it")
+		maps.Copy(globals, whileFilling)
+		delete(globals, "local_infile")
+	}
+	if !s.Replayed.Empty() {
+		w.expect("@@GLOBAL.gtid_mode = 'ON'", "the binary log needs gtid_mode=ON and enforce_gtid_consistency=ON")
+		maps.Copy(globals, replayGlobals)
+	}
+	w.statement("CREATE DATABASE " + scriptDatabase + " CHARACTER SET utf8mb4 COLLATE utf8mb4_bin")
+	w.statement(makeLaterSQL)
+	w.makeAttempt(attemptProcedure)
+	w.compound(makeRunLaterSQL)
+	w.comment("These settings last until the last part has run.")
+	names := slices.Sorted(maps.Keys(globals))
+	for _, name := range names {
+		w.statement(fmt.Sprintf(rememberGlobalSQL, sqltext.String(name)))
+	}
+	for _, name := range slices.Backward(names) { // as in openFor
+		w.attempt("", fmt.Sprintf(setGlobalSQL, name, globals[name]))
+	}
+	if !s.Job.Single && s.Job.Schema.Settings["partial_revokes"] == "ON" {
+		w.statement(fmt.Sprintf(setGlobalSQL, "partial_revokes", "ON"))
+	}
+	if slices.ContainsFunc(s.Job.Schema.Tables, func(t snapshot.Table) bool { return strings.Contains(t.Create, "FULLTEXT KEY") }) {
+		w.compareSettings(keySettings)
+	}
+	return w.Flush()
+}
+
+// WriteSnapshot writes the part that makes the databases and all in them, and the accounts. rowsOf is called for each table.
+func (s Script) WriteSnapshot(to io.Writer, rowsOf func(snapshot.TableID) restore.TableRows) error {
+	w := s.newWriter(to, "Loads the snapshot")
+	w.expect("NOT "+noExportSQL, "the first part of the export has not been loaded")
+	w.statement("SET foreign_key_checks = 0, unique_checks = 0")
+	for _, name := range slices.Sorted(maps.Keys(sessionSettings)) {
+		if name != "sql_log_bin" && name != "sql_mode" && name != "character_set_results" {
+			w.attempt("", "SET "+name+" = "+sessionSettings[name]) // a version may lack the variable
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(computedBy)) {
+		if value, known := s.Job.Schema.Settings[name]; known {
+			w.statement("SET " + name + " = " + settingText(value))
+		}
+	}
+	w.parts()
+	w.zones()
+	for _, d := range s.Job.Schema.Databases {
+		w.statement("CREATE DATABASE IF NOT EXISTS " + strings.TrimPrefix(d.Create, "CREATE DATABASE "))
+	}
+	for _, t := range s.Job.Schema.Tables {
+		if err := w.table(t, rowsOf(t.ID())); err != nil {
+			return fmt.Errorf("table %s: %w", t.ID(), err)
+		}
+	}
+	if err := w.accounts(); err != nil {
+		return err
+	}
+	w.grants(false)
+	w.objects()
+	w.grants(true)
+	for _, d := range s.Job.Schema.Databases {
+		if strings.Contains(d.Create, "/* READ ONLY=1 */") {
+			w.statement(fmt.Sprintf(readOnlySQL, sqltext.Identifier(d.Name)))
+		}
+	}
+	if !s.Job.Single && !s.Job.GTIDs.Empty() {
+		w.statement(fmt.Sprintf(purgedSQL, "+"+s.Job.GTIDs.String()))
+	}
+	w.statement(markLoadedSQL)
+	return w.Flush()
+}
+
+// WriteEnd writes the part that checks that all was loaded, and takes back what the first part did.
+func (s Script) WriteEnd(to io.Writer) error {
+	w := s.newWriter(to, "Checks the load and ends it")
+	w.expect(isLoadedSQL, "the snapshot was not loaded to its end")
+	if !s.Replayed.Empty() {
+		w.expect(fmt.Sprintf(hasGTIDsSQL, sqltext.String(s.Replayed.String())), "the binary log was not applied to its end")
+	}
+	w.statement(runLaterSQL)
+	w.statement("DROP DATABASE " + scriptDatabase)
+	if !s.Job.Single {
+		w.compareSettings(reliedOn)
+	}
+	return w.Flush()
+}
+
+// scriptWriter writes the statements of one part. It keeps the first error for Flush, as bufio.Writer does.
+type scriptWriter struct {
+	*bufio.Writer
+	job restore.Job
+	// stopgaps counts the things that were made for a while, and undo takes them away again, the last first.
+	stopgaps int
+	undo     []string
+}
+
+func (s Script) newWriter(to io.Writer, purpose string) *scriptWriter {
+	w := &scriptWriter{Writer: bufio.NewWriterSize(to, 256<<10), job: s.Job}
+	w.comment(fmt.Sprintf("%s. Snapshot %q of MySQL %q.", purpose, s.Job.ID, s.Job.Version))
+	w.statement("SET NAMES utf8mb4")
+	w.statement(oursSQL)
+	if !s.Job.Single {
+		w.statement("SET sql_log_bin = 0")
+	}
+	return w
+}
+
+// comment writes a line for people. The caller quotes names with %q, so that none ends the line.
+func (w *scriptWriter) comment(text string) { fmt.Fprintf(w, "\n-- %s\n", text) }
+
+func (w *scriptWriter) statement(sql string) { fmt.Fprintf(w, "%s;\n", sql) }
+
+// compound writes a statement that may have semicolons in it, or end with a comment.
+func (w *scriptWriter) compound(sql string) {
+	delimiter := ";;"
+	for strings.Contains(sql, delimiter) {
+		delimiter += ";"
+	}
+	fmt.Fprintf(w, "DELIMITER %s\n%s\n%s\nDELIMITER ;\n", delimiter, sql, delimiter)
+}
+
+// expect stops the client unless a condition holds. Outside of a routine, only a bad value makes an error with a text of ours.
+func (w *scriptWriter) expect(condition, otherwise string) {
+	message := "STOP: this server cannot go on: " + strings.ReplaceAll(otherwise, ",", " ") // a comma would end it
+	w.statement(fmt.Sprintf("SET sql_mode = IF(%s, @@sql_mode, %s)", condition, sqltext.Line(message)))
+}
+
+// attempt runs a statement that the server may refuse for reasons of its own. The client then prints a note that names
+// what, unless that is empty, and goes on.
+func (w *scriptWriter) attempt(what, sql string) { w.statement(attemptOf(what, textLiteral(sql))) }
+
+// attemptIf is attempt under a condition.
+func (w *scriptWriter) attemptIf(condition, what, sql string) {
+	w.statement(attemptOf(what, "IF("+condition+", "+textLiteral(sql)+", NULL)"))
+}
+
+func attemptOf(what, expression string) string {
+	return fmt.Sprintf(attemptSQL, attemptProcedure, sqltext.Line(what), expression)
+}
+
+func (w *scriptWriter) makeAttempt(procedure string) {
+	w.compound(fmt.Sprintf(makeAttemptSQL, procedure, strings.ReplaceAll(strings.Trim(fmt.Sprint(serverWide), "[]"), " ", ", ")))
+}
+
+// stopgap makes something that is missing, until removeStopgaps. What the server has already is neither changed nor removed.
+func (w *scriptWriter) stopgap(there, remove string, create ...string) {
+	w.stopgaps++
+	missing := fmt.Sprintf("@missing%d", w.stopgaps)
+	w.statement("SET " + missing + " = NOT " + there)
+	for _, sql := range create {
+		w.attemptIf(missing, "", sql)
+	}
+	w.undo = append(w.undo, attemptOf("", "IF("+missing+", "+textLiteral(remove)+", NULL)"))
+}
+
+// stopgapTable makes a table with these quoted columns for a view or a grant that outlived it.
+func (w *scriptWriter) stopgapTable(id snapshot.TableID, columns []string) {
+	database := sqltext.Identifier(id.Database)
+	w.stopgap(fmt.Sprintf(databaseThereSQL, sqltext.Line(id.Database)), "DROP DATABASE "+database, "CREATE DATABASE "+database)
+	columns = append(columns, "`failoverd`")
+	slices.SortFunc(columns, func(a, b string) int { return strings.Compare(strings.ToLower(a), strings.ToLower(b)) })
+	items := strings.Join(slices.CompactFunc(columns, strings.EqualFold), " INT, ") + " INT"
+	w.stopgap(tableThere(id), fmt.Sprintf(dropTableSQL, quoteID(id)), fmt.Sprintf(stubTableSQL, quoteID(id), items))
+}
+
+func (w *scriptWriter) removeStopgaps() {
+	for _, sql := range slices.Backward(w.undo) {
+		w.statement(sql)
+	}
+	w.undo = nil
+}
+
+// compareSettings has the client print a note on each of these settings that differs from the source's.
+func (w *scriptWriter) compareSettings(names []string) {
+	for _, name := range names {
+		if want, known := w.job.Schema.Settings[name]; known {
+			w.statement(fmt.Sprintf(compareGlobalSQL, sqltext.Line(name), sqltext.Line(want)))
+		}
+	}
+}
+
+func tableThere(id snapshot.TableID) string {
+	return "(" + bind(tableThereSQL, id.Database, id.Name) + ")"
+}
+
+// bind puts strings in the place of a statement's question marks.
+func bind(sql string, values ...string) string {
+	parts := strings.SplitN(sql, "?", len(values)+1)
+	for i, value := range values {
+		parts[i] += sqltext.Line(value)
+	}
+	return strings.Join(parts, "")
+}
+
+// textLiteral is a string that people can read if it is UTF-8, and exact in any case.
+func textLiteral(text string) string {
+	if utf8.ValidString(text) {
+		return sqltext.Line(text)
+	}
+	return fmt.Sprintf("X'%X'", text)
+}

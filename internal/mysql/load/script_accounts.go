@@ -1,0 +1,80 @@
+package load
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// accounts writes the accounts without their privileges. One that the server has is altered. That of the session is altered
+// by the last part, so that all parts log in with the same password. One that cannot be made is there, and locked.
+func (w *scriptWriter) accounts() error {
+	second := false
+	for _, a := range w.job.Schema.Accounts {
+		create, ok := strings.CutPrefix(a.Create, "CREATE USER ")
+		if !ok {
+			return fmt.Errorf("account %s: its statement is not CREATE USER: %w", accountName(a), snapshot.ErrDamaged)
+		}
+		name, how, rest := cutPassword(create)
+		w.comment(fmt.Sprintf("Account %q", accountName(a)))
+		w.statement("SET @account = " + textLiteral(" USER "+name+how+rest) + ", @there = " + bind(accountThereSQL, a.User, a.Host))
+		w.statement(bind(alterLaterSQL, a.User, a.Host))
+		w.statement(attemptOf("account "+accountName(a), "IF(ROW_COUNT() > 0, NULL, CONCAT(IF(@there, 'ALTER', 'CREATE'), @account))"))
+		w.attemptIf("NOT "+bind(accountThereSQL, a.User, a.Host), "account "+accountName(a),
+			"CREATE USER "+quoteAccount(a.User, a.Host)+" IDENTIFIED WITH 'caching_sha2_password'"+noPassword+" PASSWORD EXPIRE ACCOUNT LOCK")
+		if a.SecondPassword != "" {
+			second = true
+			w.statement(bind(secondPasswordSQL, a.SecondPassword, a.User, a.Host))
+		}
+	}
+	if second {
+		w.statement(flushPrivilegesSQL)
+	}
+	return nil
+}
+
+// grants writes the privileges one by one, because another version may not know some. Those on tables and databases come
+// before the views, whose definers need them. The late ones are those on routines, on views, and on tables that are gone.
+func (w *scriptWriter) grants(late bool) {
+	tables := map[snapshot.TableID]bool{}
+	for _, t := range w.job.Schema.Tables {
+		tables[t.ID()] = true
+	}
+	for _, a := range w.job.Schema.Accounts {
+		for _, statement := range a.Grants {
+			waits := indexUnquoted(statement, " ON PROCEDURE ") >= 0 || indexUnquoted(statement, " ON FUNCTION ") >= 0
+			if m := onTable.FindStringSubmatchIndex(statement); m != nil {
+				id := snapshot.TableID{Database: sqltext.Name(statement[m[2]:m[3]]), Name: sqltext.Name(statement[m[4]:m[5]])}
+				if waits = !tables[id]; waits && late {
+					var columns []string
+					for _, list := range columnNames.FindAllStringSubmatch(statement[:m[0]], -1) {
+						columns = append(columns, splitList(list[1])...)
+					}
+					w.stopgapTable(id, columns)
+				}
+			}
+			if waits == late {
+				w.grant(a, statement)
+			}
+			w.removeStopgaps()
+		}
+		if late && a.DefaultRole != "" {
+			w.attempt("the default roles of "+accountName(a), a.DefaultRole)
+		}
+	}
+}
+
+func (w *scriptWriter) grant(a snapshot.Account, statement string) {
+	for _, part := range splitGrant(statement) {
+		later := renamed(part)
+		if len(later) == 0 {
+			w.attempt("a grant to "+accountName(a), part)
+			continue
+		}
+		for _, either := range append(later, part) { // each version knows one of the names
+			w.attempt("", either)
+		}
+	}
+}

@@ -1,0 +1,178 @@
+package load
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// parts writes what makeParts makes, and a note on the other parts that the server lacks.
+func (w *scriptWriter) parts() {
+	for _, p := range w.job.Schema.Parts {
+		missing := "NOT (" + fmt.Sprintf(partThereSQL, sqltext.Line(p.Name)) + ")"
+		if slices.Contains(made, p.Kind) {
+			w.attemptIf(missing, p.Kind+" "+p.Name, p.Create)
+		} else {
+			w.statement("SELECT " + sqltext.Line(p.Kind+" "+p.Name+" is at the source and not here") + " AS note WHERE " + missing)
+		}
+	}
+}
+
+// zones writes the time zones that the source and its events are in, for a server that does not know them by name.
+func (w *scriptWriter) zones() {
+	names := []string{w.job.Schema.Settings["time_zone"]}
+	for _, o := range w.job.Schema.Objects {
+		names = append(names, o.TimeZone)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		zone, err := time.LoadLocation(name)
+		if name == "" || err != nil { // SYSTEM, or an offset
+			continue
+		}
+		kinds, changes := describeZone(0, zone)
+		add := func(insert, columns string, rows ...string) {
+			w.statement(fmt.Sprintf(zoneRowsSQL, strings.TrimSuffix(insert, "VALUES "), columns, strings.Join(rows, ", ROW")))
+		}
+		w.statement(fmt.Sprintf(nextZoneSQL, sqltext.Line(name)))
+		add(addZonesSQL, "column_0", "('N')")
+		add(addZoneKindsSQL, "column_1, column_2, column_3, column_4", kinds...)
+		add(addZoneChangesSQL, "column_1, column_2", changes...)
+		add("INSERT INTO mysql.time_zone_name (Time_zone_id, Name) ", "column_0", "("+sqltext.Line(name)+")")
+	}
+}
+
+// objects writes routines, views, triggers and events in the order of createObjects.
+func (w *scriptWriter) objects() {
+	byKind := map[string][]snapshot.Object{}
+	definers := map[string]bool{}
+	for _, a := range w.job.Schema.Accounts {
+		definers[quoteAccount(a.User, a.Host)] = true
+	}
+	for _, o := range w.job.Schema.Objects {
+		byKind[o.Kind] = append(byKind[o.Kind], o)
+		m := definer.FindStringSubmatch(o.Create)
+		if m == nil || o.Kind != "view" && o.Kind != "function" { // only these run while a view is made
+			continue
+		}
+		user, host := strings.ReplaceAll(m[1], "``", "`"), strings.ReplaceAll(m[2], "``", "`")
+		if name := quoteAccount(user, host); !definers[name] {
+			definers[name] = true
+			w.stopgap(bind(accountThereSQL, user, host), fmt.Sprintf(dropUserSQL, name), fmt.Sprintf(makeFormerSQL, name),
+				fmt.Sprintf(allToFormerSQL, name))
+		}
+	}
+	for _, o := range slices.Concat(byKind["function"], byKind["procedure"]) {
+		w.object(o)
+	}
+	w.views(byKind["view"])
+	w.removeStopgaps()
+	for _, o := range slices.Concat(byKind["trigger"], byKind["event"]) {
+		w.object(o)
+	}
+}
+
+// object writes a routine, trigger or event with the settings of its maker's session, as createObject has them.
+func (w *scriptWriter) object(o snapshot.Object) {
+	w.comment(fmt.Sprintf("The %s %q", o.Kind, o.Database+"."+o.Name))
+	database := sqltext.Identifier(o.Database)
+	w.statement(fmt.Sprintf(useSQL, database))
+	recollate := o.DatabaseCollation != "" && !slices.ContainsFunc(w.job.Schema.Databases, func(d snapshot.Database) bool {
+		return d.Name == o.Database && strings.Contains(d.Create, " COLLATE "+o.DatabaseCollation+" ")
+	})
+	if recollate {
+		w.statement("SET @was = (" + bind(collationOfSQL, o.Database) + ")")
+		w.statement("ALTER DATABASE " + database + " COLLATE " + o.DatabaseCollation)
+	}
+	w.statement(fmt.Sprintf(clientsSQL, o.SQLMode, cmp.Or(o.Charset, "utf8mb4"), cmp.Or(o.Collation, "utf8mb4_0900_ai_ci"),
+		cmp.Or(o.TimeZone, "+00:00"), fmt.Sprintf("%.6f", float64(w.job.At.UnixMicro())/1e6)))
+	w.compound(awake(o))
+	w.statement(oursSQL)
+	if recollate {
+		w.statement(attemptOf("the collation of database "+o.Database, "CONCAT("+sqltext.Line("ALTER DATABASE "+database+" COLLATE ")+", @was)"))
+	}
+}
+
+// views writes each view after those that it reads. A view may be broken at the source, so each is an attempt.
+func (w *scriptWriter) views(views []snapshot.Object) {
+	known := map[snapshot.TableID]bool{}
+	for _, t := range w.job.Schema.Tables {
+		known[t.ID()] = true
+	}
+	waiting := map[snapshot.TableID]snapshot.Object{}
+	for _, v := range views {
+		id := snapshot.TableID{Database: v.Database, Name: v.Name}
+		known[id], waiting[id] = true, v
+	}
+	var gone []snapshot.TableID
+	lacking := map[snapshot.TableID][]string{}
+	for _, v := range views {
+		tables, columns := namesIn(v.Create)
+		for _, id := range tables {
+			if known[id] {
+				continue
+			}
+			if _, met := lacking[id]; !met {
+				gone = append(gone, id)
+			}
+			lacking[id] = append(lacking[id], columns...)
+		}
+	}
+	for _, id := range gone {
+		w.stopgapTable(id, lacking[id])
+	}
+	var write func(id snapshot.TableID)
+	write = func(id snapshot.TableID) {
+		v, waits := waiting[id]
+		if !waits {
+			return
+		}
+		delete(waiting, id)
+		tables, _ := namesIn(v.Create)
+		for _, below := range tables {
+			write(below)
+		}
+		// A view names the functions of its own database without it, and a procedure's statements run in the procedure's.
+		attempt := sqltext.Identifier(v.Database, scriptDatabase+"_attempt")
+		if drop := fmt.Sprintf(dropSQL, "PROCEDURE", attempt); !slices.Contains(w.undo, drop) {
+			w.statement(drop)
+			w.makeAttempt(attempt)
+			w.undo = append(w.undo, drop)
+		}
+		w.comment(fmt.Sprintf("The view %q", id))
+		w.statement("SET @client = " + sqltext.Line(cmp.Or(v.Charset, "utf8mb4")) + ", @collation = " +
+			sqltext.Line(cmp.Or(v.Collation, "utf8mb4_0900_ai_ci")))
+		w.statement(fmt.Sprintf(attemptSQL, attempt, sqltext.Line("view "+id.String()), textLiteral(v.Create)))
+		w.statement("SET @client = NULL, @collation = NULL")
+	}
+	for _, v := range views {
+		write(snapshot.TableID{Database: v.Database, Name: v.Name})
+	}
+}
+
+// inView matches a string, or a name with what is before it. The server prints a view's text with every name quoted, a table
+// with its database and a column with its table.
+var inView = regexp.MustCompile(`(?s)'(?:[^'\\]|\\.)*'|((?:from|join) \(*)?(` + quotedName + `)(?:\.(` + quotedName + `))?(?:\.(` +
+	quotedName + `))?`)
+
+const quotedName = "`(?:[^`]|``)*`"
+
+// namesIn returns the tables and views that a view reads, and the quoted names of the columns that it reads of any of them.
+func namesIn(create string) (tables []snapshot.TableID, columns []string) {
+	for _, m := range inView.FindAllStringSubmatch(create, -1) {
+		switch {
+		case m[3] == "":
+		case m[1] != "" && m[4] == "":
+			tables = append(tables, snapshot.TableID{Database: sqltext.Name(m[2]), Name: sqltext.Name(m[3])})
+		default:
+			columns = append(columns, cmp.Or(m[4], m[3]))
+		}
+	}
+	return tables, columns
+}

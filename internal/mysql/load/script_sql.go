@@ -1,0 +1,92 @@
+package load
+
+// This file has the statements that only a Script sends.
+
+// scriptDatabase holds what the parts of a script share. It is there for as long as a load is unfinished.
+const scriptDatabase = "failoverd_export"
+
+// scriptGlobals are set for every load, and replayGlobals for the session that applies the binary log: they would refuse or
+// change definitions that the source let in.
+var (
+	scriptGlobals = map[string]string{"max_allowed_packet": "1073741824", "log_bin_trust_function_creators": "ON"}
+	replayGlobals = map[string]string{"innodb_strict_mode": "OFF", "restrict_fk_on_non_standard_key": "OFF",
+		"sql_require_primary_key": "OFF", "sql_generate_invisible_primary_key": "OFF"}
+)
+
+// Conditions.
+const (
+	databaseThereSQL = `EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = %s)`
+	noExportSQL      = `NOT EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = '` + scriptDatabase + `')`
+	accountThereSQL  = `EXISTS (SELECT 1 FROM mysql.user WHERE User = ? AND Host = ?)`
+	lacksGTIDsSQL    = `GTID_SUBSET(@@GLOBAL.gtid_executed, GTID_SUBTRACT(@@GLOBAL.gtid_executed, %s))`
+	hasGTIDsSQL      = `GTID_SUBSET(%s, @@GLOBAL.gtid_executed)`
+	partThereSQL     = `EXISTS (SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_NAME = %[1]s) OR ` +
+		`EXISTS (SELECT 1 FROM mysql.component WHERE component_urn = %[1]s) OR EXISTS (SELECT 1 FROM mysql.func WHERE name = %[1]s) OR ` +
+		`EXISTS (SELECT 1 FROM mysql.servers WHERE Server_name = %[1]s)`
+)
+
+// The procedure attempt does what Server.leave does. A syntax error is hushed, because it may quote a password's hash.
+const (
+	attemptSQL       = `CALL %s(%s, %s)`
+	attemptProcedure = scriptDatabase + ".attempt"
+	makeAttemptSQL   = `CREATE PROCEDURE %s(what TEXT CHARACTER SET utf8mb4, statement LONGBLOB) SQL SECURITY INVOKER
+BEGIN
+  DECLARE last, number INT;
+  DECLARE message TEXT CHARACTER SET utf8mb4;
+  DECLARE EXIT HANDLER FOR SQLEXCEPTION
+  BEGIN
+    GET DIAGNOSTICS last = NUMBER;
+    GET DIAGNOSTICS CONDITION last number = MYSQL_ERRNO, message = MESSAGE_TEXT;
+    IF number IN (%s) THEN
+      RESIGNAL;
+    ELSEIF what <> '' THEN
+      SELECT CONCAT(what, ' could not be made: ', IF(number = 1064, 'this version does not know a part of it', message)) AS note;
+    END IF;
+  END;
+  IF statement IS NOT NULL THEN
+    SET @statement = statement, character_set_client = COALESCE(@client, 'utf8mb4'),
+      collation_connection = COALESCE(@collation, 'utf8mb4_0900_ai_ci');
+    PREPARE attempt FROM @statement;
+    EXECUTE attempt;
+    DEALLOCATE PREPARE attempt;
+  END IF;
+END`
+)
+
+// The table later has the statements that the last part runs. That which gives the loading account the source's password
+// has the present one with it, and is dropped if the binary log has changed that.
+const (
+	makeLaterSQL = `CREATE TABLE ` + scriptDatabase +
+		`.later (n INT AUTO_INCREMENT PRIMARY KEY, what TEXT NOT NULL, statement LONGBLOB, password BLOB) ENGINE = InnoDB`
+	rememberGlobalSQL = `INSERT INTO ` + scriptDatabase + `.later (what, statement) SELECT CONCAT('the former ', VARIABLE_NAME), ` +
+		`CONCAT('SET GLOBAL ', VARIABLE_NAME, ' = ', IF(VARIABLE_VALUE REGEXP '^[0-9]+$', VARIABLE_VALUE, QUOTE(VARIABLE_VALUE))) ` +
+		`FROM performance_schema.global_variables WHERE VARIABLE_NAME = %s AND VARIABLE_VALUE <> 'DISABLED'`
+	isSelfSQL     = `CAST(CURRENT_USER() AS BINARY) = CAST(CONCAT(User, '@', Host) AS BINARY)`
+	alterLaterSQL = `INSERT INTO ` + scriptDatabase + `.later (what, statement, password) SELECT CONCAT('account ', CURRENT_USER()), ` +
+		`CONCAT('ALTER', @account), authentication_string FROM mysql.user WHERE User = ? AND Host = ? AND ` + isSelfSQL
+	markLoadedSQL   = `INSERT INTO ` + scriptDatabase + `.later (what) VALUES ('loaded')`
+	isLoadedSQL     = `EXISTS (SELECT 1 FROM ` + scriptDatabase + `.later WHERE statement IS NULL)`
+	runLaterSQL     = `CALL ` + scriptDatabase + `.run_later()`
+	makeRunLaterSQL = `CREATE PROCEDURE ` + scriptDatabase + `.run_later() SQL SECURITY INVOKER
+BEGIN
+  DECLARE one_what TEXT;
+  DECLARE one_statement LONGBLOB;
+  DECLARE every CURSOR FOR SELECT what, statement FROM later WHERE password IS NULL OR
+    password = (SELECT CAST(authentication_string AS BINARY) FROM mysql.user WHERE ` + isSelfSQL + `) ORDER BY n;
+  DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+  OPEN every;
+  LOOP
+    FETCH every INTO one_what, one_statement;
+    CALL attempt(one_what, one_statement);
+  END LOOP;
+END`
+)
+
+const compareGlobalSQL = `SELECT CONCAT(VARIABLE_NAME, ' is ', QUOTE(VARIABLE_VALUE), ' here and ', QUOTE(%[2]s), ' at the source') ` +
+	`AS note FROM performance_schema.global_variables WHERE VARIABLE_NAME = %[1]s AND VARIABLE_VALUE <> %[2]s`
+
+// A time zone gets the next number, or NULL if the server knows it. Its rows are those of describeZone.
+const (
+	nextZoneSQL = `SET @zone = IF(EXISTS (SELECT 1 FROM mysql.time_zone_name WHERE Name = %s), NULL, (` + lastZoneSQL + `) + 1)`
+	zoneRowsSQL = `%sSELECT @zone, %s FROM (VALUES ROW%s) AS v WHERE @zone IS NOT NULL`
+)

@@ -1,0 +1,184 @@
+package load
+
+import (
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+const (
+	// insertBytes is the size at which an INSERT ends and the next begins.
+	insertBytes = 1 << 20
+	// maxStatementBytes is the most that max_allowed_packet can be.
+	maxStatementBytes = 1 << 30
+)
+
+// table writes a table's definition and rows. The changed rows of incremental snapshots follow as DELETE and REPLACE.
+func (w *scriptWriter) table(t snapshot.Table, rows restore.TableRows) error {
+	w.comment(fmt.Sprintf("Table %q", t.ID()))
+	w.statement(fmt.Sprintf(useSQL, sqltext.Identifier(t.Database)))
+	create := t.Create
+	if d, err := parseDefinition(create); err == nil {
+		for _, m := range tablespace.FindAllStringSubmatch(d.tail, -1) {
+			if fileName.MatchString(m[1]) {
+				w.attempt("", fmt.Sprintf(tablespaceSQL, m[1], sqltext.Name(m[1])))
+			}
+		}
+		d.tail = directory.ReplaceAllString(d.tail, "") // a directory of the source's machine
+		create = d.inheriting().String()
+	}
+	w.statement(create)
+	if computes(t) {
+		w.statement("SET time_zone = " + w.sourceZone())
+	}
+	if err := w.insert("INSERT", quoteID(t.ID()), t, rows.Base); err != nil {
+		return err
+	}
+	if len(rows.Deltas) > 0 {
+		if err := w.deltas(t, rows); err != nil {
+			return err
+		}
+	}
+	if computes(t) {
+		w.statement(fmt.Sprintf(setZoneSQL, "+00:00"))
+	}
+	if t.AutoIncrement > 1 {
+		w.statement(fmt.Sprintf(alterSQL, quoteID(t.ID()), fmt.Sprintf(counterClause, t.AutoIncrement)))
+	}
+	return nil
+}
+
+// sourceZone is an expression for the time zone that Server.zone finds.
+func (w *scriptWriter) sourceZone() string {
+	switch settings := w.job.Schema.Settings; settings["time_zone"] {
+	case "":
+		return "'+00:00'"
+	case "SYSTEM":
+		return fmt.Sprintf("IF(@@system_time_zone = %s, 'SYSTEM', '+00:00')", sqltext.Line(settings["system_time_zone"]))
+	default:
+		return fmt.Sprintf("IF(CONVERT_TZ('2000-01-01', '+00:00', %[1]s) IS NULL, '+00:00', %[1]s)", sqltext.Line(settings["time_zone"]))
+	}
+}
+
+// deltas finds the rows that go through a temporary table, as Server.Apply does.
+func (w *scriptWriter) deltas(t snapshot.Table, rows restore.TableRows) error {
+	if len(t.Key) == 0 {
+		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
+	}
+	const doomed = scriptDatabase + ".doomed_keys"
+	keys := snapshot.Table{Create: t.Create}
+	var names, equal []string
+	for _, i := range t.Key {
+		keys.Columns = append(keys.Columns, t.Columns[i])
+		name := sqltext.Identifier(t.Columns[i].Name)
+		names, equal = append(names, name), append(equal, "t."+name+" = k."+name)
+	}
+	ours := strings.NewReplacer(keysTable, doomed)
+	for _, d := range rows.Deltas {
+		w.statement(fmt.Sprintf(ours.Replace(makeKeysSQL), strings.Join(names, ", "), quoteID(t.ID())))
+		if err := w.insert("INSERT", doomed, keys, d.Deletes); err != nil {
+			return err
+		}
+		w.statement(fmt.Sprintf(ours.Replace(deleteKeysSQL), quoteID(t.ID()), sqltext.Identifier(t.KeyName), strings.Join(equal, " AND ")))
+		w.statement(ours.Replace(dropKeysSQL))
+		if err := w.insert("REPLACE", quoteID(t.ID()), t, d.Upserts); err != nil {
+			return err
+		}
+	}
+	w.expect(fmt.Sprintf("("+countSQL+") = %d", quoteID(t.ID()), rows.Count),
+		fmt.Sprintf("table %s does not have %d rows", t.ID(), rows.Count))
+	return nil
+}
+
+// insert writes rows, one a line, in statements of about insertBytes.
+func (w *scriptWriter) insert(verb, table string, t snapshot.Table, rows restore.Rows) error {
+	names := make([]string, len(t.Columns))
+	for i, c := range t.Columns {
+		names[i] = sqltext.Identifier(c.Name)
+	}
+	head := fmt.Sprintf("%s INTO %s (%s) VALUES\n", verb, table, strings.Join(names, ", "))
+	x := newText(t)
+	var line []byte
+	size := 0 // of the open statement
+	err := rows(func(row []byte) (err error) {
+		if line, err = x.appendValues(line[:0], row); err != nil {
+			return err
+		}
+		if len(head)+len(line) >= maxStatementBytes {
+			return fmt.Errorf("a row takes %d bytes as SQL, and no server takes such a statement", len(line))
+		}
+		switch {
+		case size == 0:
+			w.WriteString(head)
+		case size+len(line) > insertBytes:
+			w.WriteString(";\n" + head)
+			size = 0
+		default:
+			w.WriteString(",\n")
+		}
+		size += len(line)
+		_, err = w.Write(line)
+		return err
+	})
+	if size > 0 {
+		w.statement("")
+	}
+	return err
+}
+
+// appendValues appends a row as INSERT has it.
+func (x *text) appendValues(dst, row []byte) (_ []byte, err error) {
+	if x.fields, err = snapshot.SplitRow(row, x.wires, x.fields); err != nil {
+		return dst, err
+	}
+	dst = append(dst, '(')
+	for i, field := range x.fields {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		if dst, err = x.appendLiteral(dst, x.columns[i], field); err != nil {
+			return dst, fmt.Errorf("column %s: %w", x.columns[i].Name, err)
+		}
+	}
+	return append(dst, ')'), nil
+}
+
+// appendLiteral writes numbers and times as appendField does. A string that is not plainly text is written as bytes, which
+// the server takes as they are.
+func (x *text) appendLiteral(dst []byte, c snapshot.Column, v []byte) (_ []byte, err error) {
+	switch {
+	case v == nil:
+		return append(dst, "NULL"...), nil
+	case c.Kind == "json":
+		document, err := jsonExpression(c, v)
+		return append(dst, document...), err
+	case c.Wire.IsString() && isText(c, v):
+		return append(dst, sqltext.Line(string(v))...), nil
+	case c.Wire.IsString():
+		return append(hex.AppendEncode(append(dst, "X'"...), v), '\''), nil
+	case c.Wire.Integer() && c.Wire != snapshot.WireYear, c.Wire == snapshot.WireFloat, c.Wire == snapshot.WireDouble:
+		return appendField(dst, c, v)
+	}
+	dst, err = appendField(append(dst, '\''), c, v)
+	if x.zoned && c.Wire == snapshot.WireTimestamp && len(v) > 0 {
+		dst = append(dst, "+00:00"...)
+	}
+	return append(dst, '\''), err
+}
+
+// isText says whether a value means the same when it is read as utf8mb4.
+func isText(c snapshot.Column, v []byte) bool {
+	switch c.Charset {
+	case "utf8mb4", "utf8mb3", "utf8":
+		return utf8.Valid(v)
+	case "latin1", "ascii":
+		return !slices.ContainsFunc(v, func(b byte) bool { return b >= utf8.RuneSelf })
+	}
+	return strings.HasPrefix(c.Type, "decimal")
+}

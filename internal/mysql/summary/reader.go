@@ -1,0 +1,198 @@
+// Package summary says what the transactions of a binary log did: to which tables, to how many rows, by which statements.
+// It needs no server and no schema, and holds one event at a time.
+package summary
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/failoverd/failoverd/internal/mysql/changes"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/search"
+)
+
+// Reader turns the events of a binary log into one summary for each transaction.
+type Reader struct {
+	yield func(search.Transaction) error
+
+	format []byte
+	// outer reads the log's events, and inner those within a compressed transaction, which never have checksums.
+	outer, inner *replication.BinlogParser
+	checksum     int    // bytes at the end of each outer event
+	images       []byte // of the rows event that was parsed last
+	unpacker     *zstd.Decoder
+	unpacked     bytes.Buffer
+
+	open search.Transaction
+}
+
+// NewReader returns a Reader that gives each whole transaction to yield.
+func NewReader(yield func(search.Transaction) error) *Reader { return &Reader{yield: yield} }
+
+// Event takes the next event. A transaction that another one begins within is dropped.
+func (r *Reader) Event(e binlog.Event) error {
+	switch {
+	case e.Format:
+		return r.setFormat(e.Raw)
+	case r.outer == nil:
+		return errors.New("the binary log does not begin with a format description")
+	case e.Begins:
+		r.open = search.Transaction{GTID: e.GTID.String(), Committed: e.Committed.UTC()}
+	default:
+		if err := r.take(r.outer, e.Raw, r.checksum); err != nil {
+			return fmt.Errorf("transaction %s: %w", r.open.GTID, err)
+		}
+	}
+	if !e.Ends {
+		return nil
+	}
+	if len(r.open.Changes) == 0 {
+		r.add(search.Change{Kind: search.Other})
+	}
+	return r.yield(r.open)
+}
+
+// setFormat keeps the parsers while the format stays, because a transaction's table maps may be in an earlier segment.
+func (r *Reader) setFormat(raw []byte) error {
+	if bytes.Equal(raw, r.format) {
+		return nil
+	}
+	const fromEnd = 1 + replication.BinlogChecksumLength // the place of the checksum's algorithm
+	if len(raw) < replication.EventHeaderSize+57+fromEnd {
+		return fmt.Errorf("a format description of %d bytes", len(raw))
+	}
+	r.format, r.checksum = bytes.Clone(raw), 0
+	if replication.BinlogChecksum(raw[len(raw)-fromEnd]) == replication.BINLOG_CHECKSUM_ALG_CRC32 {
+		r.checksum = replication.BinlogChecksumLength
+	}
+	if r.outer == nil {
+		r.outer, r.inner = r.newParser(), r.newParser()
+	}
+	unchecked := bytes.Clone(raw)
+	unchecked[len(raw)-fromEnd] = byte(replication.BINLOG_CHECKSUM_ALG_OFF)
+	_, outerErr := r.outer.Parse(r.format)
+	_, innerErr := r.inner.Parse(unchecked)
+	return errors.Join(outerErr, innerErr)
+}
+
+func (r *Reader) newParser() *replication.BinlogParser {
+	p := replication.NewBinlogParser()
+	p.SetTableMapOptionalMetaDecodeFunc(func([]byte) error { return nil })
+	p.SetRowsEventDecodeFunc(func(e *replication.RowsEvent, data []byte) error {
+		at, err := e.DecodeHeader(data)
+		r.images = data[at:]
+		return err
+	})
+	return p
+}
+
+// loadFields is what the event of LOAD DATA has beyond that of other statements: a file's number, two places and a flag.
+const loadFields = 13
+
+// take adds an event to the open transaction.
+func (r *Reader) take(p *replication.BinlogParser, raw []byte, checksum int) error {
+	if len(raw) < replication.EventHeaderSize+checksum {
+		return fmt.Errorf("an event of %d bytes", len(raw))
+	}
+	body := raw[replication.EventHeaderSize : len(raw)-checksum]
+	switch kind := replication.EventType(raw[4]); kind {
+	case replication.TABLE_MAP_EVENT:
+		_, err := parse(p, bytes.Clone(raw)) // the parser keeps it
+		return err
+	case replication.WRITE_ROWS_EVENTv1, replication.WRITE_ROWS_EVENTv2:
+		return r.rows(p, raw, search.Insert)
+	case replication.UPDATE_ROWS_EVENTv1, replication.UPDATE_ROWS_EVENTv2, replication.PARTIAL_UPDATE_ROWS_EVENT:
+		return r.rows(p, raw, search.Update)
+	case replication.DELETE_ROWS_EVENTv1, replication.DELETE_ROWS_EVENTv2:
+		return r.rows(p, raw, search.Delete)
+	case replication.QUERY_EVENT:
+		return r.query(body, 0)
+	case replication.EXECUTE_LOAD_QUERY_EVENT:
+		return r.query(body, loadFields)
+	case replication.TRANSACTION_PAYLOAD_EVENT:
+		return r.unpack(body)
+	case replication.INCIDENT_EVENT:
+		r.add(search.Change{Kind: search.Other, Statement: "incident: the server could not log some changes"})
+	}
+	return nil
+}
+
+// parse keeps the event's bytes out of the error, which the library would quote.
+func parse(p *replication.BinlogParser, raw []byte) (replication.Event, error) {
+	e, err := p.Parse(raw)
+	if bad, ok := errors.AsType[*replication.EventError](err); ok {
+		return nil, fmt.Errorf("%s: %s", bad.Header.EventType, bad.Err)
+	} else if err != nil {
+		return nil, err
+	}
+	return e.Event, nil
+}
+
+func (r *Reader) rows(p *replication.BinlogParser, raw []byte, kind search.Kind) error {
+	parsed, err := parse(p, raw)
+	if err != nil {
+		return err
+	}
+	e := parsed.(*replication.RowsEvent)
+	c := search.Change{Kind: kind, Database: string(e.Table.Schema), Table: string(e.Table.Table), Destroys: kind != search.Insert}
+	if c.Rows, err = changes.CountRows(e, r.images, replication.EventType(raw[4]) == replication.PARTIAL_UPDATE_ROWS_EVENT); err != nil {
+		return fmt.Errorf("table %q: %w", c.Name(), err)
+	}
+	r.add(c)
+	return nil
+}
+
+// query reads the event of a statement (MySQL source documentation, "Query_event"). more is the size of further fixed fields.
+func (r *Reader) query(body []byte, more int) error {
+	const fixed, databaseSizeAt, variablesSizeAt = 13, 8, 11
+	if len(body) < fixed+more {
+		return errors.New("a statement's event is cut off")
+	}
+	databaseAt := fixed + more + int(binary.LittleEndian.Uint16(body[variablesSizeAt:]))
+	textAt := databaseAt + int(body[databaseSizeAt]) + 1
+	if len(body) < textAt {
+		return errors.New("a statement's event is cut off")
+	}
+	if string(body[textAt:]) == "BEGIN" { // nearly all of them
+		return nil
+	}
+	for _, c := range describe(body[textAt:], string(body[databaseAt:textAt-1]), sqlModeOf(body[fixed+more:databaseAt])) {
+		r.add(c)
+	}
+	return nil
+}
+
+// sqlModeOf reads sql_mode from an event's status variables. The server writes it second, after four bytes of flags.
+func sqlModeOf(variables []byte) sqlMode {
+	const flagsCode, modeCode = 0, 1
+	if len(variables) >= 5 && variables[0] == flagsCode {
+		variables = variables[5:]
+	}
+	if len(variables) < 9 || variables[0] != modeCode {
+		return 0
+	}
+	return sqlMode(binary.LittleEndian.Uint64(variables[1:]))
+}
+
+// add joins a change with an earlier one of the same table and kind.
+func (r *Reader) add(c search.Change) {
+	at := slices.IndexFunc(r.open.Changes, func(o search.Change) bool {
+		return o.Kind == c.Kind && o.Table == c.Table && o.Database == c.Database
+	})
+	if at < 0 {
+		r.open.Changes = append(r.open.Changes, c)
+		return
+	}
+	earlier := &r.open.Changes[at]
+	earlier.Rows += c.Rows
+	earlier.Destroys = earlier.Destroys || c.Destroys
+	if earlier.Statement == "" {
+		earlier.Statement = c.Statement
+	}
+}

@@ -1,0 +1,258 @@
+package summary
+
+import (
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot/search"
+)
+
+// describe says what a statement of the binary log did. database is the session's default. The server has accepted the
+// statement, so only as much of the grammar is read as leads to the names.
+func describe(sql []byte, database string, mode sqlMode) []search.Change {
+	s := &statement{tokens: tokenize(sql, mode), database: database}
+	if len(s.tokens) == 0 || s.peek(0).is("BEGIN", "COMMIT", "ROLLBACK", "SAVEPOINT", "RELEASE") ||
+		s.peek(0).is("XA") && s.peek(1).is("START", "END") {
+		return nil
+	}
+	kind := s.read()
+	if len(s.changes) == 0 {
+		s.changes = []search.Change{{}}
+	}
+	text := textOf(s.tokens, kind)
+	for i := range s.changes {
+		s.changes[i].Kind, s.changes[i].Statement = kind, text
+	}
+	return s.changes
+}
+
+// statement is a statement that is being read, and the tables that it was found to change.
+type statement struct {
+	tokens   []token
+	at       int
+	database string
+	changes  []search.Change
+}
+
+func (s *statement) peek(ahead int) token {
+	if s.at+ahead >= len(s.tokens) {
+		return token{}
+	}
+	return s.tokens[s.at+ahead]
+}
+
+// accept steps over the next token if it is one of these.
+func (s *statement) accept(words ...string) bool {
+	found := s.peek(0).is(words...)
+	if found {
+		s.at++
+	}
+	return found
+}
+
+func (s *statement) skip(words ...string) {
+	for s.accept(words...) {
+	}
+}
+
+// seek goes to the next of these keywords outside of parentheses, and says whether there is one.
+func (s *statement) seek(words ...string) bool {
+	for depth := 0; s.at < len(s.tokens); s.at++ {
+		switch t := s.peek(0); {
+		case t.is("("):
+			depth++
+		case t.is(")"):
+			depth--
+		case depth <= 0 && t.is(words...) && (s.at == 0 || !s.tokens[s.at-1].is(".", "@")):
+			return true
+		}
+	}
+	return false
+}
+
+// past goes beyond the next of these keywords.
+func (s *statement) past(words ...string) bool { return s.seek(words...) && s.accept(words...) }
+
+func (s *statement) identifier() string {
+	t := s.peek(0)
+	s.at++
+	if t.kind == quotedName && len(t.text) > 1 {
+		return sqltext.Name(t.text)
+	}
+	return t.text
+}
+
+// name reads a name that may have its database before it.
+func (s *statement) name() (database, name string) {
+	database, name = s.database, s.identifier()
+	if s.accept(".") {
+		database, name = name, s.identifier()
+	}
+	return database, name
+}
+
+// table reads the name of a table that the statement changes.
+func (s *statement) table(destroys bool) {
+	if database, name := s.name(); name != "" {
+		s.changes = append(s.changes, search.Change{Database: database, Table: name, Destroys: destroys})
+	}
+}
+
+func (s *statement) tables(destroys bool) {
+	for s.table(destroys); s.accept(","); {
+		s.table(destroys)
+	}
+}
+
+func (s *statement) read() search.Kind {
+	if s.accept("WITH") {
+		s.seek("UPDATE", "DELETE")
+	}
+	switch {
+	case s.accept("CREATE"):
+		return s.definition(search.Create)
+	case s.accept("ALTER"):
+		return s.definition(search.Alter)
+	case s.accept("DROP"):
+		return s.definition(search.Drop)
+	case s.accept("TRUNCATE"):
+		s.accept("TABLE")
+		s.table(true)
+		return search.Truncate
+	case s.accept("RENAME"):
+		return s.rename()
+	case s.accept("GRANT", "REVOKE"), s.peek(0).is("SET") && s.peek(1).is("PASSWORD", "DEFAULT"):
+		return search.Account
+	case s.peek(0).is("INSERT", "REPLACE"):
+		replaces := s.peek(0).is("REPLACE")
+		s.at++
+		s.skip("LOW_PRIORITY", "DELAYED", "HIGH_PRIORITY", "IGNORE", "INTO")
+		s.table(replaces)
+		return search.Insert
+	case s.accept("LOAD"):
+		s.seek("REPLACE", "INTO")
+		replaces := s.accept("REPLACE")
+		s.past("TABLE")
+		s.table(replaces)
+		return search.Insert
+	case s.accept("UPDATE"):
+		s.skip("LOW_PRIORITY", "IGNORE")
+		s.joined("SET")
+		return search.Update
+	case s.accept("DELETE"):
+		s.past("FROM")
+		if from := s.at; !s.past("USING") || s.peek(0).is("(") { // a list in parentheses is that of a join's columns
+			s.at = from
+		}
+		s.joined("WHERE", "ORDER", "LIMIT")
+		return search.Delete
+	case s.accept("ANALYZE", "OPTIMIZE", "REPAIR"):
+		s.past("TABLE", "TABLES")
+		s.tables(false)
+	}
+	return search.Other
+}
+
+// joined reads the tables of an UPDATE or DELETE. Of a join, all count as changed.
+func (s *statement) joined(until ...string) {
+	for more := true; more; more = s.seek(append(until, ",", "JOIN", "STRAIGHT_JOIN")...) && s.accept(",", "JOIN", "STRAIGHT_JOIN") {
+		from := s.at
+		if s.skip("(", "LATERAL"); s.peek(0).is("SELECT", "WITH", "VALUES", "JSON_TABLE") {
+			s.at = from
+			continue
+		}
+		s.table(true)
+	}
+}
+
+// rename finds both names. A table is destroyed if its name is gone, or holds another table afterwards.
+func (s *statement) rename() search.Kind {
+	if s.accept("USER") {
+		return search.Account
+	}
+	s.accept("TABLE", "TABLES")
+	for more := true; more; more = s.accept(",") {
+		s.table(true)
+		s.accept("TO")
+		s.table(false)
+	}
+	for i, c := range s.changes { // a name that the statement itself made, to swap two tables, had nothing to lose
+		first := slices.IndexFunc(s.changes, func(o search.Change) bool { return o.Name() == c.Name() })
+		s.changes[i].Destroys = s.changes[first].Destroys
+	}
+	return search.Rename
+}
+
+// definition reads what follows CREATE, ALTER or DROP.
+func (s *statement) definition(kind search.Kind) search.Kind {
+	if s.accept("USER", "ROLE") {
+		return search.Account
+	}
+	temporary := s.accept("TEMPORARY")
+	if !s.seek("TABLE", "TABLES", "DATABASE", "SCHEMA", "INDEX", "VIEW", "TRIGGER", "FUNCTION", "PROCEDURE", "EVENT", "LIBRARY") {
+		return kind
+	}
+	noun := s.peek(0)
+	s.at++
+	s.skip("IF", "NOT", "EXISTS")
+	switch {
+	case noun.is("DATABASE", "SCHEMA"):
+		database := s.database
+		if kind != search.Alter || !s.peek(0).is("DEFAULT", "CHARACTER", "CHARSET", "COLLATE", "ENCRYPTION", "READ") {
+			database = s.identifier()
+		}
+		s.changes = append(s.changes, search.Change{Database: database, Destroys: kind == search.Drop})
+	case noun.is("INDEX"):
+		s.past("ON")
+		s.table(false)
+		return search.Alter
+	case noun.is("VIEW"):
+		s.tables(false)
+	case noun.is("TABLE", "TABLES") && kind == search.Alter:
+		return s.alterTable()
+	case noun.is("TABLE", "TABLES"):
+		s.tables(kind == search.Drop && !temporary)
+	default:
+		s.program(noun.is("TRIGGER") && kind == search.Create)
+	}
+	return kind
+}
+
+// program reads the head of a routine, trigger or event. The body is dropped: its strings may hold statements with passwords.
+func (s *statement) program(onTable bool) {
+	database, _ := s.name()
+	if onTable && s.past("ON") {
+		s.database = database
+		s.table(false)
+	} else {
+		s.changes = append(s.changes, search.Change{Database: database})
+	}
+	if s.at < len(s.tokens) {
+		s.tokens = append(s.tokens[:s.at], token{sign, "…", true})
+	}
+}
+
+// alterTable looks for the clauses that lose values or move them to another table.
+func (s *statement) alterTable() search.Kind {
+	kind := search.Alter
+	if s.table(false); len(s.changes) == 0 {
+		return kind
+	}
+	for s.seek("DROP", "TRUNCATE", "RENAME", "EXCHANGE", "MODIFY", "CHANGE", "CONVERT", "DISCARD") {
+		clause := s.peek(0)
+		s.at++
+		switch {
+		case clause.is("DROP") && s.peek(0).is("INDEX", "KEY", "PRIMARY", "FOREIGN", "CHECK", "CONSTRAINT", "DEFAULT"),
+			clause.is("RENAME") && s.peek(0).is("INDEX", "KEY", "COLUMN"):
+			continue
+		case clause.is("RENAME"):
+			s.accept("TO", "AS")
+			s.table(false)
+			kind = search.Rename
+		case clause.is("EXCHANGE") && s.past("TABLE"):
+			s.table(true)
+		}
+		s.changes[0].Destroys = true
+	}
+	return kind
+}

@@ -1,0 +1,80 @@
+package search
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// Filter says which changes are asked for. The zero value asks for all. Names match in upper and lower case, because
+// statements spell them freely where lower_case_table_names is set.
+type Filter struct {
+	// A change must be of one of Tables or in one of Databases, if there are any.
+	Tables    []snapshot.TableID
+	Databases []string
+	Kinds     []Kind
+	// MinRows leaves out changes of fewer rows. It keeps statements that may have changed any number, such as TRUNCATE.
+	MinRows int64
+}
+
+// Apply returns the transaction with the changes that are not asked for moved to Others, and whether any is asked for.
+func (f Filter) Apply(t Transaction) (Transaction, bool) {
+	all := t.Changes
+	t.Changes = nil
+	for _, c := range all {
+		if f.names(c) && (len(f.Kinds) == 0 || slices.Contains(f.Kinds, c.Kind)) && c.reach() >= f.MinRows {
+			t.Changes = append(t.Changes, c)
+		} else {
+			t.Others = append(t.Others, c)
+		}
+	}
+	return t, len(t.Changes) > 0
+}
+
+func (f Filter) names(c Change) bool {
+	return len(f.Tables)+len(f.Databases) == 0 || len(f.TablesIn(c)) > 0 ||
+		slices.ContainsFunc(f.Databases, func(name string) bool { return strings.EqualFold(name, c.Database) })
+}
+
+// TablesIn returns the filter's tables that a change reaches. DROP DATABASE reaches all in that database.
+func (f Filter) TablesIn(c Change) (reached []snapshot.TableID) {
+	for _, id := range f.Tables {
+		if strings.EqualFold(id.Database, c.Database) && (strings.EqualFold(id.Name, c.Table) || c.Table == "" && c.Destroys) {
+			reached = append(reached, id)
+		}
+	}
+	return reached
+}
+
+var (
+	dml   = []Kind{Insert, Update, Delete}
+	ddl   = []Kind{Create, Alter, Drop, Truncate, Rename}
+	kinds = slices.Concat(dml, ddl, []Kind{Account, Other})
+)
+
+// KindWords are the words that ParseKinds reads.
+func KindWords() (words []string) {
+	for _, k := range kinds {
+		words = append(words, string(k))
+	}
+	return append(words, "dml", "ddl")
+}
+
+// ParseKinds reads the names of kinds. The words dml and ddl each stand for several.
+func ParseKinds(words []string) (out []Kind, err error) {
+	for _, word := range words {
+		switch k := Kind(strings.ToLower(strings.TrimSpace(word))); {
+		case k == "dml":
+			out = append(out, dml...)
+		case k == "ddl":
+			out = append(out, ddl...)
+		case slices.Contains(kinds, k):
+			out = append(out, k)
+		default:
+			return nil, fmt.Errorf("%q is not one of %s", word, strings.Join(KindWords(), ", "))
+		}
+	}
+	return out, nil
+}

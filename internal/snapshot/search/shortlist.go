@@ -1,0 +1,173 @@
+package search
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Shortlist keeps the transactions that a person should see, in memory that does not grow with the log. It groups changes
+// by table and kind, and keeps the largest of each group. So one DROP is not lost among a million inserts, nor one large
+// DELETE among a million small ones.
+type Shortlist struct {
+	// Size is the most transactions that Transactions returns.
+	Size int
+	// Near is when the mistake is thought to have happened. Of equal changes the nearest is kept, or the first without it.
+	Near time.Time
+	// Seen counts the transactions that were added.
+	Seen int64
+
+	first  []Transaction
+	groups map[groupKey]*group
+}
+
+const (
+	// perGroup is how many changes of one table and kind are kept.
+	perGroup = 3
+	// maxGroups bounds the memory where an application makes tables with ever new names.
+	maxGroups = 20_000
+)
+
+type groupKey struct {
+	database, table string
+	kind            Kind
+	uncounted       bool
+}
+
+type group struct {
+	count   int64
+	largest []entry // the largest first
+}
+
+type entry struct {
+	Transaction
+	change Change
+	place  int64 // in the log
+}
+
+// Add takes the next transaction of the log.
+func (s *Shortlist) Add(t Transaction) {
+	if s.Seen++; len(s.first) < s.Size {
+		s.first = append(s.first, t)
+	}
+	if s.groups == nil {
+		s.groups = map[groupKey]*group{}
+	}
+	for _, c := range t.Changes {
+		key := groupKey{c.Database, c.Table, c.Kind, c.Destroys && c.Statement != ""}
+		g := s.groups[key]
+		if g == nil {
+			g = &group{}
+			s.groups[key] = g
+		}
+		g.count++
+		e := entry{t, c, s.Seen}
+		if at, _ := slices.BinarySearchFunc(g.largest, e, s.compare); at < perGroup {
+			g.largest = slices.Insert(g.largest[:min(len(g.largest), perGroup-1)], at, e)
+		}
+	}
+	if len(s.groups) > maxGroups {
+		s.shed()
+	}
+}
+
+// compare puts first what is more likely the mistake.
+func (s *Shortlist) compare(a, b entry) int {
+	return cmp.Or(cmp.Compare(b.change.harm(), a.change.harm()), cmp.Compare(b.change.Rows, a.change.Rows),
+		cmp.Compare(s.distance(a), s.distance(b)), cmp.Compare(a.place, b.place))
+}
+
+// distance is zero for rows: a mistake that was made in equal batches began with the first.
+func (s *Shortlist) distance(e entry) time.Duration {
+	if s.Near.IsZero() || e.change.Statement == "" {
+		return 0
+	}
+	return e.Committed.Sub(s.Near).Abs()
+}
+
+func (c Change) harm() int64 {
+	if !c.Destroys {
+		return 0
+	}
+	return c.reach()
+}
+
+// ranked returns the groups of statements and those of rows, the most suspect first. A statement that runs again and again
+// is routine, so rare ones come before it.
+func (s *Shortlist) ranked() (statements, rows []groupKey) {
+	for key := range s.groups {
+		if key.uncounted {
+			statements = append(statements, key)
+		} else {
+			rows = append(rows, key)
+		}
+	}
+	byLargest := func(a, b groupKey) int {
+		return cmp.Or(s.compare(s.groups[a].largest[0], s.groups[b].largest[0]), cmp.Compare(a.database, b.database),
+			cmp.Compare(a.table, b.table), cmp.Compare(a.kind, b.kind))
+	}
+	slices.SortFunc(rows, byLargest)
+	slices.SortFunc(statements, func(a, b groupKey) int {
+		return cmp.Or(cmp.Compare(s.groups[a].count, s.groups[b].count), byLargest(a, b))
+	})
+	return statements, rows
+}
+
+// shed forgets the least suspect groups.
+func (s *Shortlist) shed() {
+	statements, rows := s.ranked()
+	for _, keys := range [][]groupKey{statements, rows} {
+		for _, key := range keys[min(len(keys), maxGroups/4):] {
+			delete(s.groups, key)
+		}
+	}
+}
+
+// Transactions returns all that were added if they fit, and otherwise the most suspect ones, in the order of the log.
+func (s *Shortlist) Transactions() []Transaction {
+	if s.Seen <= int64(s.Size) {
+		return s.first
+	}
+	chosen := map[int64]Transaction{}
+	statements, rows := s.ranked()
+	for round := range perGroup {
+		for i := range max(len(statements), len(rows)) {
+			for _, keys := range [][]groupKey{statements, rows} {
+				if i < len(keys) && round < len(s.groups[keys[i]].largest) && len(chosen) < s.Size {
+					e := s.groups[keys[i]].largest[round]
+					chosen[e.place] = e.Transaction
+				}
+			}
+		}
+	}
+	return inOrder(chosen)
+}
+
+// suspectStatements is how many destructive statements Suspects names.
+const suspectStatements = 3
+
+// Suspects returns the transactions that are most likely the mistake, in the order of the log: the rarest destructive
+// statements, and the largest update or delete. Beside such statements, a change of one row is no suspect.
+func (s *Shortlist) Suspects() []Transaction {
+	chosen := map[int64]Transaction{}
+	statements, rows := s.ranked()
+	for _, key := range statements {
+		if e := s.groups[key].largest[0]; len(chosen) < suspectStatements {
+			chosen[e.place] = e.Transaction
+		}
+	}
+	if len(rows) > 0 {
+		if e := s.groups[rows[0]].largest[0]; e.change.Destroys && (len(chosen) == 0 || e.change.Rows > 1) {
+			chosen[e.place] = e.Transaction
+		}
+	}
+	return inOrder(chosen)
+}
+
+func inOrder(byPlace map[int64]Transaction) (out []Transaction) {
+	for _, place := range slices.Sorted(maps.Keys(byPlace)) {
+		out = append(out, byPlace[place])
+	}
+	return out
+}

@@ -1,0 +1,66 @@
+// Package search finds a mistake among the transactions of a binary log. Filter says which transactions are asked for,
+// and Shortlist keeps those that a person should see when there are too many to read.
+package search
+
+import (
+	"math"
+	"time"
+)
+
+// Transaction is what one transaction of the binary log did.
+type Transaction struct {
+	GTID string `json:"gtid"`
+	// Committed is by the clock of the master that committed it.
+	Committed time.Time `json:"committed"`
+	// Changes has one entry for each table and kind, in the order of their first events.
+	Changes []Change `json:"changes"`
+	// Others are the changes that a Filter did not ask for.
+	Others []Change `json:"others,omitempty"`
+}
+
+// Change is what a transaction did to one table, to one database, or to neither.
+type Change struct {
+	Kind     Kind   `json:"kind"`
+	Database string `json:"database,omitempty"`
+	// Table is empty for a statement about a whole database, or about something other than a table.
+	Table string `json:"table,omitempty"`
+	// Rows counts the rows of row events. The log does not say how many rows a statement changed.
+	Rows int64 `json:"rows,omitempty"`
+	// Statement is the text of the first statement that made the change, without secrets.
+	Statement string `json:"statement,omitempty"`
+	// Destroys says that rows which were there before may be gone or different.
+	Destroys bool `json:"destroys,omitempty"`
+}
+
+// Kind is the kind of a change.
+type Kind string
+
+// The kinds of changes. They are printed in JSON, so they keep their names.
+const (
+	Insert   Kind = "insert"
+	Update   Kind = "update"
+	Delete   Kind = "delete"
+	Create   Kind = "create"
+	Alter    Kind = "alter"
+	Drop     Kind = "drop"
+	Truncate Kind = "truncate"
+	Rename   Kind = "rename"
+	Account  Kind = "account"
+	Other    Kind = "other"
+)
+
+// Name is database.table, or the database alone.
+func (c Change) Name() string {
+	if c.Table == "" {
+		return c.Database
+	}
+	return c.Database + "." + c.Table
+}
+
+// reach is the most rows that the change may have touched.
+func (c Change) reach() int64 {
+	if c.Statement != "" && (c.Destroys || c.Kind == Insert) {
+		return math.MaxInt64
+	}
+	return c.Rows
+}
