@@ -20,6 +20,12 @@ type Schema struct {
 	// Parts and TimeZones, the names that it knows, are not in snapshots of before 2026-12-18.
 	Parts     []Part   `json:"parts,omitempty"`
 	TimeZones []string `json:"timeZones,omitempty"`
+	// LeftOut are the tables that the server has and the snapshot lacks: unreadable ones, and those that people made in the
+	// databases mysql and sys. A replay skips their changes.
+	LeftOut []TableID `json:"leftOut,omitempty"`
+	// Prepared are the XA transactions that were prepared and not ended. The snapshot lacks their rows and has their GTIDs,
+	// so that a replay on it cannot commit them.
+	Prepared []string `json:"prepared,omitempty"`
 }
 
 // Part is an object of a server other than a database or an account: a plugin, a component, a loadable function, a
@@ -54,7 +60,15 @@ type Table struct {
 	AutoIncrement uint64 `json:"autoIncrement,omitempty"`
 	// Proof is the Fingerprint of Create, as the server sent it, and of what
 	// information_schema says of columns and checks. A drill compares it; empty in older snapshots.
-	Proof string `json:"proof,omitempty"`
+	Proof      string      `json:"proof,omitempty"`
+	Histograms []Histogram `json:"histograms,omitempty"`
+}
+
+// Histogram is how ANALYZE TABLE was asked for the statistics of a column. A restore computes them again.
+type Histogram struct {
+	Column     string `json:"column"`
+	Buckets    int    `json:"buckets"`
+	AutoUpdate bool   `json:"autoUpdate,omitempty"`
 }
 
 // ID names the table within its server.

@@ -128,6 +128,7 @@ func tryPoint(ctx context.Context, server *Server, workers, try int) (_ *point, 
 		if try < attempts {
 			return nil, errMoved
 		}
+		p.schema.Prepared = prepared
 		p.about.Warnings = append(p.about.Warnings, fmt.Sprintf(
 			"%d XA transactions were prepared and neither committed nor rolled back (%s): the snapshot lacks them, "+
 				"and counts their preparation as executed", len(prepared), strings.Join(prepared, ", ")))

@@ -10,20 +10,9 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
-
-// settings are the variables on which the meaning of definitions depends, or whether
-// another server can hold them.
-var settings = []string{
-	"character_set_server", "collation_server", "default_collation_for_utf8mb4", "lower_case_table_names", "sql_mode",
-	"explicit_defaults_for_timestamp", "default_storage_engine", "innodb_page_size", "innodb_default_row_format", "innodb_strict_mode",
-	"partial_revokes", "mandatory_roles", "activate_all_roles_on_login", "authentication_policy", "sql_generate_invisible_primary_key",
-	"log_bin_trust_function_creators", "max_allowed_packet", "innodb_ft_min_token_size", "innodb_ft_max_token_size", "ngram_token_size",
-	"ft_min_word_len", "ft_max_word_len", "ft_stopword_file", "innodb_ft_enable_stopword", "innodb_ft_server_stopword_table",
-	"default_password_lifetime", "block_encryption_mode", "time_zone", "system_time_zone", "event_scheduler", "version",
-	"lc_time_names", "default_week_format", "div_precision_increment",
-}
 
 // readSchema reads everything but the rows. What no table's definition holds comes
 // first, while definitions are locked; a server that takes writes is released then, for its
@@ -60,26 +49,38 @@ func (p *point) readSchema(ctx context.Context) error {
 	if p.schema.TimeZones, err = readTimeZones(ctx, s); err != nil {
 		return err
 	}
-	own, err := warnOfOwn(ctx, s)
+	own, ownTables, err := warnOfOwn(ctx, s)
 	if err != nil {
 		return err
 	}
 	p.about.Warnings = append(p.about.Warnings, own...)
-	tables, broken, err := leaveOutBroken(ctx, p.definitionLocks.holder, tables)
+	whole, broken, err := leaveOutBroken(ctx, p.definitionLocks.holder, tables)
 	if err != nil {
 		return err
 	}
 	p.about.Warnings = append(p.about.Warnings, broken...)
-	p.schema.Tables = tables
-	return describeTables(ctx, p.definitionLocks.holder, tables)
+	p.schema.Tables, p.schema.LeftOut = whole, append(ownTables, lacking(tables, whole)...)
+	return describeTables(ctx, p.definitionLocks.holder, whole)
+}
+
+// lacking names the tables of all that are not in some, which has the same order.
+func lacking(all, some []snapshot.Table) (ids []snapshot.TableID) {
+	for _, t := range all {
+		if len(some) > 0 && some[0].ID() == t.ID() {
+			some = some[1:]
+		} else {
+			ids = append(ids, t.ID())
+		}
+	}
+	return ids
 }
 
 func readSettings(ctx context.Context, s *session) (map[string]string, error) {
 	var names []string
-	for _, name := range settings {
-		names = append(names, sqltext.String(name))
+	for _, v := range variables.All {
+		names = append(names, sqltext.String(v.Name))
 	}
-	rows, err := s.rows(ctx, fmt.Sprintf(settingsSQL, strings.Join(names, ", ")))
+	rows, err := s.rows(ctx, fmt.Sprintf(settingsSQL, strings.Join(names, ", "), sqltext.String(variables.NativePassword)))
 	if err != nil {
 		return nil, fmt.Errorf("settings: %w", err)
 	}
@@ -203,7 +204,7 @@ func describeTables(ctx context.Context, s *session, tables []snapshot.Table) er
 		t.KeyName, t.Key = chooseKey(t.Create, keys[i])
 		t.AutoIncrement = autoIncrementOf(t.Create)
 	}
-	return nil
+	return readHistograms(ctx, s, tables, place)
 }
 
 var (
@@ -280,10 +281,10 @@ const maxOwn = 10
 
 // warnOfOwn names objects that people made in the server's own databases. These databases are created again where a
 // snapshot is restored, so they are not copied.
-func warnOfOwn(ctx context.Context, s *session) ([]string, error) {
+func warnOfOwn(ctx context.Context, s *session) (warnings []string, tables []snapshot.TableID, err error) {
 	rows, err := s.rows(ctx, ownSQL)
 	if err != nil {
-		return nil, fmt.Errorf("what was made in the database mysql: %w", err)
+		return nil, nil, fmt.Errorf("what was made in the database mysql: %w", err)
 	}
 	var own []string
 	for _, row := range rows {
@@ -291,16 +292,18 @@ func warnOfOwn(ctx context.Context, s *session) ([]string, error) {
 		if row[3] == "1" { // only the definition tells
 			create, err := s.row(ctx, fmt.Sprintf(createTableSQL, sqltext.Identifier(row[1], row[2])))
 			if err != nil {
-				return nil, fmt.Errorf("%s: %w", what, err)
+				return nil, nil, fmt.Errorf("%s: %w", what, err)
 			}
 			if strings.Contains(create[1], serversTablespace) {
 				continue
 			}
 		}
-		own = append(own, what)
+		if own = append(own, what); row[0] == "table" {
+			tables = append(tables, snapshot.TableID{Database: row[1], Name: row[2]})
+		}
 	}
 	if len(own) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
 	more := ""
 	if len(own) > maxOwn {
@@ -308,7 +311,7 @@ func warnOfOwn(ctx context.Context, s *session) ([]string, error) {
 	}
 	return []string{fmt.Sprintf("not backed up, for the databases mysql and sys are the server's own: %s%s. "+
 		"Move them to a database of yours (RENAME TABLE moves a table), and the next snapshot has them",
-		strings.Join(own, ", "), more)}, nil
+		strings.Join(own, ", "), more)}, tables, nil
 }
 
 // serversTablespace is the tablespace of the server's own tables. User tables are refused there (error 3723).

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,11 +28,14 @@ func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 		if err != nil {
 			return err
 		}
+		if err := s.checkFixed(ctx, cn); err != nil {
+			return err
+		}
 		if err := s.openFor(ctx, cn, resumed); err != nil {
 			return err
 		}
 		if !s.sealed && !s.job.Single {
-			if err := errors.Join(s.makeParts(ctx, cn), s.makeZones(ctx, cn), s.compareKeySettings(ctx, cn)); err != nil {
+			if err := errors.Join(s.makeParts(ctx, cn), s.makeZones(ctx, cn)); err != nil {
 				return err
 			}
 		}
@@ -43,6 +45,8 @@ func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 	if err != nil {
 		return nil, fmt.Errorf("server %s: %w", s.cfg.Addr, err)
 	}
+	s.db.SetMaxIdleConns(0) // a session keeps the max_allowed_packet that it began with
+	s.db.SetMaxIdleConns(s.opts.Workers + 1)
 	return done, nil
 }
 
@@ -231,69 +235,6 @@ func lineOf(version string) ([]int, error) {
 	return line, nil
 }
 
-// whileFilling are the globals that are otherwise while a whole server is filled:
-// what it was is put back, except that it ends closed.
-var whileFilling = map[string]string{
-	"local_infile":                    "ON",
-	"event_scheduler":                 "OFF",
-	"log_bin_trust_function_creators": "ON",
-	"innodb_flush_log_at_trx_commit":  "2",
-	"innodb_file_per_table":           "ON", // else a table that is altered is given to the system's tablespace by name
-	"mandatory_roles":                 "''", // these cannot be dropped
-	// A policy refuses accounts without a password. Its plugin writes _ for the dot.
-	"validate_password.policy": "0", "validate_password.special_char_count": "0", "validate_password.number_count": "0",
-	"validate_password.mixed_case_count": "0", "validate_password.length": "0",
-	"validate_password_policy": "0", "validate_password_special_char_count": "0", "validate_password_number_count": "0",
-	"validate_password_mixed_case_count": "0", "validate_password_length": "0",
-}
-
-// openFor makes the server ready, remembering what it was like.
-func (s *Server) openFor(ctx context.Context, cn *sql.Conn, resumed bool) error {
-	if s.sealed {
-		return nil // it is ready, and closed
-	}
-	settings := whileFilling
-	if s.job.Single {
-		settings = map[string]string{"local_infile": "ON"}
-	} else if err := s.letIn(ctx, cn); err != nil {
-		return err
-	}
-	if !resumed {
-		for _, statement := range makeStateSQL {
-			if err := exec(ctx, cn, statement); err != nil {
-				return err
-			}
-		}
-		for name := range settings {
-			value, err := global(ctx, cn, name)
-			if err != nil {
-				return err
-			}
-			if value == "DISABLED" || value == "" { // at start only, or unknown to this version
-				continue
-			}
-			if err := exec(ctx, cn, addSettingSQL, name, value); err != nil {
-				return err
-			}
-		}
-		if err := exec(ctx, cn, addJobSQL, s.job.ID); err != nil {
-			return err
-		}
-	}
-	before := map[string]string{}
-	var name, value string
-	if err := conn.EachRow(ctx, cn, settingsSQL, []any{&name, &value}, func() { before[name] = value }); err != nil {
-		return err
-	}
-	s.before = before
-	for _, name := range slices.Backward(slices.Sorted(maps.Keys(before))) { // a password's length is at least what is counted in it
-		if err := execf(ctx, cn, setGlobalSQL, name, settings[name]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // letIn opens the server for accounts that may write under read_only, until closeAgain.
 func (s *Server) letIn(ctx context.Context, cn *sql.Conn) error {
 	s.closed = true
@@ -303,18 +244,6 @@ func (s *Server) letIn(ctx context.Context, cn *sql.Conn) error {
 		}
 	}
 	return nil
-}
-
-// putBack sets what openFor changed.
-func (s *Server) putBack(ctx context.Context, cn *sql.Conn) error {
-	var all error
-	for _, name := range slices.Sorted(maps.Keys(s.before)) {
-		all = errors.Join(all, execf(ctx, cn, setGlobalSQL, name, settingText(s.before[name])))
-	}
-	if all == nil {
-		s.before = nil
-	}
-	return all
 }
 
 // closeAgain closes a server that is ours to close.

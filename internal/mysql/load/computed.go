@@ -10,10 +10,6 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// computedBy are settings, in addition to the time zone, on which stored generated columns may depend, such as
-// DATE_FORMAT(day, '%M'). The values are those for older snapshots, which have the defaults.
-var computedBy = map[string]string{"lc_time_names": "en_US", "default_week_format": "0", "div_precision_increment": "4"}
-
 // computes says whether a table has stored generated columns. The server computes them again when rows are inserted, and
 // the result of DATE(timestamp) depends on the session's time zone.
 func computes(t snapshot.Table) bool { return indexUnquoted(t.Create, ") STORED") >= 0 }

@@ -23,7 +23,7 @@ func (s *Server) Create(ctx context.Context, t snapshot.Table, bytes int64) erro
 			return err
 		}
 		if err := s.createTable(ctx, cn, t, bytes >= manyBytes && transactional(t)); err != nil {
-			return err
+			return fmt.Errorf("CREATE TABLE: %w", err)
 		}
 		return exec(ctx, cn, addTableSQL, t.Database, t.Name)
 	})
@@ -32,7 +32,7 @@ func (s *Server) Create(ctx context.Context, t snapshot.Table, bytes int64) erro
 func (s *Server) createDatabase(ctx context.Context, cn *sql.Conn, name string) error {
 	for _, d := range s.job.Schema.Databases {
 		if d.Name == name {
-			rest, _ := strings.CutPrefix(d.Create, "CREATE DATABASE ")
+			rest, _ := strings.CutPrefix(s.plain(d.Create), "CREATE DATABASE ")
 			if err := exec(ctx, cn, "CREATE DATABASE IF NOT EXISTS "+rest); err != nil {
 				return fmt.Errorf("database %s: %w", name, err)
 			}

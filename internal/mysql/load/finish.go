@@ -38,9 +38,20 @@ func (s *Server) complete(ctx context.Context, cn *sql.Conn) error {
 			return err
 		}
 	}
+	if !s.job.Single {
+		if err := s.useStopwords(ctx, cn); err != nil {
+			return err
+		}
+	}
 	for _, t := range s.job.Schema.Tables {
 		notes, err := constrain(ctx, cn, t)
-		if s.notes = append(s.notes, notes...); err != nil {
+		if s.plain(t.Create) == t.Create { // or checkKeyring has said how it differs
+			s.notes = append(s.notes, notes...)
+		}
+		if err == nil {
+			err = s.makeHistograms(ctx, cn, t)
+		}
+		if err != nil {
 			return fmt.Errorf("table %s: %w", t.ID(), err)
 		}
 	}

@@ -20,6 +20,7 @@ var (
 // createTable makes a table where it was. Where that cannot be, it is made in the
 // server's usual place: constrain notes it.
 func (s *Server) createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys bool) error {
+	t.Create = s.plain(t.Create)
 	err := createTable(ctx, cn, t, deferKeys, s.job.Single)
 	home := placeless(t)
 	if conn.ErrorNumber(err) == 0 || home.Create == t.Create {

@@ -175,7 +175,7 @@ func (s *Server) infileAlike(ctx context.Context, cn *sql.Conn, replace, table s
 	result, err := cn.ExecContext(ctx, fmt.Sprintf(loadSQL, name, replace, table, fields, set))
 	given := f.stop()
 	if err != nil {
-		return err
+		return fmt.Errorf("LOAD DATA: %w", err)
 	}
 	warnings, err := readWarnings(ctx, cn)
 	if err != nil {

@@ -1,7 +1,6 @@
 package load
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	sqldriver "database/sql/driver"
@@ -9,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +16,8 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
@@ -47,11 +49,13 @@ type Server struct {
 	job  restore.Job
 	self string // CURRENT_USER()
 	// before are the global variables that were changed, as they were.
-	before map[string]string
+	before []variables.Setting
 	closed bool // it is ours to close again
 	sealed bool // an earlier try put all of the job in
 	// misreads is whether the server does not read every DOUBLE in a document as it is.
 	misreads bool
+	// noKeyring is whether the server cannot encrypt tables.
+	noKeyring bool
 	// otherZone says that stored columns were not computed in the source's time zone.
 	otherZone atomic.Bool
 	notes     []snapshot.Note
@@ -112,9 +116,12 @@ func (s *Server) connect(ctx context.Context) error {
 			settings[name] = value
 		}
 	}
-	for name, usual := range computedBy {
-		settings[name] = settingText(cmp.Or(s.job.Schema.Settings[name], usual))
+	for _, v := range variables.During(variables.Session, s.job.Schema.Settings) {
+		if slices.Contains(known, v.Name) {
+			settings[v.Name] = v.SQL()
+		}
 	}
+	settings["sql_mode"] = sqltext.String(variables.SQLMode(sqlMode, s.job.Schema.Settings))
 	s.db, err = s.open(settings)
 	return err
 }

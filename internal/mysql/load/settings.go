@@ -4,88 +4,97 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// keySettings are part of every full-text key, and are given when a server starts.
-var keySettings = []string{"ngram_token_size", "innodb_ft_min_token_size", "innodb_ft_max_token_size", "ft_min_word_len", "ft_max_word_len"}
-
-// reliedOn are settings that accounts, data and statements rely on.
-var reliedOn = []string{
-	"mandatory_roles", "activate_all_roles_on_login", "time_zone", "default_password_lifetime", "block_encryption_mode",
-	"authentication_policy",
-	"sql_mode", "character_set_server", "collation_server", "explicit_defaults_for_timestamp", "innodb_ft_enable_stopword",
-	"innodb_ft_server_stopword_table",
-}
-
-// compareKeySettings notes what makes full-text keys find other words.
-func (s *Server) compareKeySettings(ctx context.Context, cn *sql.Conn) error {
-	if !strings.Contains(s.allDefinitions(), "FULLTEXT KEY") {
-		return nil
+// checkFixed looks at what only the start of a server can set, before anything is changed. It refuses a server that
+// cannot hold the snapshot, and warns of what makes the result differ.
+func (s *Server) checkFixed(ctx context.Context, cn *sql.Conn) error {
+	here, err := variables.Globals(ctx, cn)
+	if err != nil {
+		return err
 	}
-	return s.eachDifferent(ctx, cn, keySettings, func(name, here, want string) error {
-		s.tell(snapshot.Note{Text: fmt.Sprintf("%s is %s here and %s at the source, so that full-text keys find other words: to have it alike, "+
-			"start an empty server with %s=%s", name, here, want, name, want)})
-		return nil
-	})
-}
-
-func (s *Server) allDefinitions() string {
-	var b strings.Builder
+	engines, err := conn.Column[string](ctx, cn, enginesSQL)
+	if err != nil {
+		return err
+	}
+	disabled := strings.Split(strings.ToLower(strings.ReplaceAll(here["disabled_storage_engines"], " ", "")), ",")
 	for _, t := range s.job.Schema.Tables {
-		b.WriteString(t.Create)
+		switch engine := strings.ToLower(t.Engine); {
+		case engine == "":
+		case slices.Contains(disabled, engine):
+			return fmt.Errorf("table %s has the engine %s: start the server without it in disabled_storage_engines", t.ID(), t.Engine)
+		case !slices.Contains(engines, engine):
+			return fmt.Errorf("table %s has the engine %s, which this server lacks: enable or install that engine", t.ID(), t.Engine)
+		}
 	}
-	return b.String()
+	if skipped := here["replica_skip_errors"]; s.opts.Keep && skipped != "OFF" && skipped != "" {
+		return fmt.Errorf("replica_skip_errors is %s, so a replay could lose rows unnoticed: start the server without it", skipped)
+	}
+	for _, v := range variables.All {
+		want, recorded := s.job.Schema.Settings[v.Name]
+		have, known := here[v.Name]
+		if v.Effect != "" && recorded && known && have != want && slices.ContainsFunc(s.job.Schema.Tables, contains(v.Concerns)) {
+			s.tell(snapshot.Note{Text: fmt.Sprintf("%[1]s is %[2]s here and %[3]s at the source, so that %[4]s: to have it alike, "+
+				"start an empty server with %[1]s=%[3]s", v.Name, have, want, v.Effect)})
+		}
+	}
+	return s.checkKeyring(ctx, cn)
 }
 
-// settle makes the settings those of the source if the server is there for this
-// restore, and otherwise notes which of them differ.
-func (s *Server) settle(ctx context.Context, cn *sql.Conn) error {
-	return s.eachDifferent(ctx, cn, reliedOn, func(name, here, want string) error {
-		statement := fmt.Sprintf(persistSQL, name, settingText(want))
-		if s.opts.Settle {
-			if err := exec(ctx, cn, statement); conn.ErrorNumber(err) != 0 {
-				s.note(snapshot.Note{Text: fmt.Sprintf("%s is %q here and %q at the source: %s", name, here, want, err), SQL: statement})
-			} else if err != nil {
-				return err
-			}
-			return nil
-		}
-		s.note(snapshot.Note{Text: fmt.Sprintf("%s is %q here and %q at the source", name, here, want), SQL: statement})
+func contains(text string) func(snapshot.Table) bool {
+	return func(t snapshot.Table) bool { return indexUnquoted(t.Create, text) >= 0 }
+}
+
+// useStopwords builds InnoDB's full-text keys again, with the source's own stop words. Their table had no rows before.
+func (s *Server) useStopwords(ctx context.Context, cn *sql.Conn) error {
+	table := s.job.Schema.Settings[variables.StopwordTable]
+	if table == "" {
 		return nil
-	})
-}
-
-func (s *Server) eachDifferent(ctx context.Context, cn *sql.Conn, names []string, do func(name, here, want string) error) error {
-	for _, name := range names {
-		want, known := s.job.Schema.Settings[name]
-		if !known {
-			continue
-		}
-		here, err := conn.Column[string](ctx, cn, globalSQL, name)
-		if err != nil {
-			return err
-		}
-		if len(here) == 1 && here[0] != want {
-			if err := do(name, here[0], want); err != nil {
-				return err
+	}
+	_, refused, err := variables.Change(ctx, cn, []variables.Setting{{Name: variables.StopwordTable, Value: table}})
+	if err != nil || len(refused) > 0 {
+		return err // settle notes that it differs
+	}
+	for _, t := range s.job.Schema.Tables {
+		if transactional(t) && contains("FULLTEXT KEY")(t) {
+			if err := execf(ctx, cn, alterSQL, quoteID(t.ID()), rebuildClause); err != nil {
+				return fmt.Errorf("table %s: %s: %w", t.ID(), rebuildClause, err)
 			}
 		}
 	}
 	return nil
 }
 
-var wholeNumber = regexp.MustCompile(`^-?[0-9]+$`)
-
-// settingText is a variable's value as SET takes it.
-func settingText(value string) string {
-	if wholeNumber.MatchString(value) {
-		return value
+// settle makes the settings those of the source if the server is there for this
+// restore, and otherwise notes which of them differ.
+func (s *Server) settle(ctx context.Context, cn *sql.Conn) error {
+	here, err := variables.Globals(ctx, cn)
+	if err != nil {
+		return err
 	}
-	return sqltext.String(value)
+	for _, want := range variables.Kept(variables.Persisted, s.job.Schema.Settings) {
+		have, known := here[want.Name]
+		if !known || have == want.Value {
+			continue
+		}
+		note := snapshot.Note{Text: fmt.Sprintf("%s is %q here and %q at the source", want.Name, have, want.Value),
+			SQL: fmt.Sprintf(persistSQL, want.Name, want.SQL())}
+		if s.opts.Settle {
+			err := exec(ctx, cn, note.SQL)
+			if err == nil {
+				continue
+			} else if conn.ErrorNumber(err) == 0 {
+				return err
+			}
+			note.Text += ": " + err.Error()
+		}
+		s.note(note)
+	}
+	return nil
 }

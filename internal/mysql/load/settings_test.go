@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
@@ -116,7 +117,7 @@ func setAll(t *testing.T, s *testenv.Server, settings map[string]string) {
 	t.Helper()
 	var all []string
 	for name, value := range settings {
-		all = append(all, fmt.Sprintf("GLOBAL %s = %s", name, settingText(value)))
+		all = append(all, fmt.Sprintf("GLOBAL %s = %s", name, variables.Setting{Name: name, Value: value}.SQL()))
 	}
 	do(t, s, "SET "+strings.Join(all, ", "))
 }

@@ -9,21 +9,15 @@ import "github.com/failoverd/failoverd/internal/snapshot/binlog"
 // sessionSettings are in force in every session, where the server knows the variable:
 // rows and statements must mean what they meant where they come from, whatever the
 // target's own settings are. ALLOW_INVALID_DATES and NO_AUTO_VALUE_ON_ZERO let in
-// what another session's mode once let in.
+// what another session's mode once let in. Package variables has more.
 var sessionSettings = map[string]string{
-	"sql_mode":                           "'" + sqlMode + "'",
-	"time_zone":                          "'+00:00'",
-	"character_set_results":              "NULL", // definitions hold strings of several character sets
-	"foreign_key_checks":                 "0",
-	"unique_checks":                      "0",
-	"sql_log_bin":                        "0",
-	"sql_require_primary_key":            "0",
-	"sql_generate_invisible_primary_key": "0",
+	"sql_mode":              "'" + sqlMode + "'",
+	"time_zone":             "'+00:00'",
+	"character_set_results": "NULL", // definitions hold strings of several character sets
+	"foreign_key_checks":    "0",
+	"unique_checks":         "0",
+	"sql_log_bin":           "0",
 	"show_gipk_in_create_table_and_information_schema": "1",
-	"restrict_fk_on_non_standard_key":                  "0",
-	"innodb_strict_mode":                               "0",
-	"explicit_defaults_for_timestamp":                  "1",
-	"default_collation_for_utf8mb4":                    "'utf8mb4_0900_ai_ci'",
 	"sql_quote_show_create":                            "1",
 	"show_create_table_verbosity":                      "0",
 	"print_identified_with_as_hex":                     "1",
@@ -40,7 +34,6 @@ var sessionSettings = map[string]string{
 	"group_concat_max_len":                             "1048576",
 	"windowing_use_high_precision":                     "1",
 	"require_row_format":                               "0",
-	"default_table_encryption":                         "0",
 }
 
 const sqlMode = "ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION"
@@ -59,7 +52,11 @@ const (
 	// linksSQL names the sources that the server has, connected or not, but for that of a replay that was killed.
 	linksSQL = `SELECT CONCAT(HOST, ':', PORT) FROM performance_schema.replication_connection_configuration WHERE USER <> '` +
 		binlog.ReplayUser + `'`
-	executedSQL = `SELECT @@GLOBAL.gtid_executed`
+	// replayLinksSQL counts the links of a replay that was killed.
+	replayLinksSQL = `SELECT COUNT(*) FROM performance_schema.replication_connection_configuration WHERE USER = '` + binlog.ReplayUser + `'`
+	stopReplicaSQL = `STOP REPLICA`
+	enginesSQL     = `SELECT LOWER(ENGINE) FROM information_schema.ENGINES WHERE SUPPORT <> 'NO'`
+	executedSQL    = `SELECT @@GLOBAL.gtid_executed`
 	// followersSQL counts the replicas that are connected.
 	followersSQL = `SELECT COUNT(*) FROM performance_schema.processlist WHERE COMMAND LIKE 'Binlog Dump%'`
 	// accountsSQL leaves out the locked accounts that every server has.
@@ -114,6 +111,8 @@ const (
 	alterSQL       = "ALTER TABLE %s %s"
 	countSQL       = "SELECT COUNT(*) FROM %s"
 	counterClause  = "AUTO_INCREMENT = %d"
+	rebuildClause  = "FORCE, ALGORITHM = COPY"
+	histogramSQL   = "ANALYZE TABLE %s UPDATE HISTOGRAM ON %s WITH %d BUCKETS"
 	readOnlySQL    = "ALTER DATABASE %s READ ONLY = 1"
 	collateSQL     = "ALTER DATABASE %s CHARACTER SET %s COLLATE %s"
 	collationOfSQL = "SELECT DEFAULT_COLLATION_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = ?"

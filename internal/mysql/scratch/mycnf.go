@@ -6,18 +6,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-)
 
-// taken are the settings of the copied server that the new one must have for the rows
-// and definitions to be the same, and to go on meaning the same.
-var taken = []string{
-	"character_set_server", "collation_server", "default_collation_for_utf8mb4", "lower_case_table_names",
-	"sql_mode", "explicit_defaults_for_timestamp", "partial_revokes", "innodb_page_size", "default_storage_engine",
-	"innodb_default_row_format", "sql_generate_invisible_primary_key", "sql_require_primary_key", "event_scheduler",
-	"restrict_fk_on_non_standard_key", "innodb_ft_min_token_size", "innodb_ft_max_token_size", "ngram_token_size", "ft_min_word_len",
-	"ft_max_word_len", "default_authentication_plugin",
-	"lc_time_names", "default_week_format", "div_precision_increment",
-}
+	"github.com/failoverd/failoverd/internal/mysql/variables"
+)
 
 // member is what a server needs besides to take part in a chain, as in deploy/my.cnf.
 const member = `relay_log=relay
@@ -66,9 +57,9 @@ func configText(in install, dir string, port int, id uint32, settings map[string
 	line("gtid_mode=ON\nenforce_gtid_consistency=ON\nlog_bin=binlog\nlog_replica_updates=ON\nbinlog_format=ROW\nbinlog_row_metadata=FULL")
 	line("super_read_only=ON\nread_only=ON\nsync_binlog=1\ninnodb_flush_log_at_trx_commit=1\nskip_replica_start=ON")
 	b.WriteString(member)
-	for _, name := range taken {
-		value, known := settings[name]
-		if !known || name == "event_scheduler" && value == "DISABLED" {
+	for _, kept := range variables.Kept(variables.InFile, settings) {
+		name, value := kept.Name, kept.Value
+		if name == "event_scheduler" && value == "DISABLED" {
 			continue
 		}
 		if !plainValue.MatchString(value) {

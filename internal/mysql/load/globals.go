@@ -1,0 +1,111 @@
+package load
+
+import (
+	"context"
+	"database/sql"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// openFor makes the server ready. The first try writes down the global variables that a load or a replay changes, so
+// that a later one puts them back if this one is killed.
+func (s *Server) openFor(ctx context.Context, cn *sql.Conn, resumed bool) error {
+	if s.sealed { // it is ready and closed, but a replay may have been killed
+		return s.afterKilledReplay(ctx, cn)
+	}
+	wanted := variables.During(variables.Load, s.job.Schema.Settings)
+	changed := variables.During(variables.Load|variables.Replay|variables.Haste, s.job.Schema.Settings)
+	if s.job.Single {
+		wanted = []variables.Setting{{Name: "local_infile", Value: "ON"}}
+		changed = wanted
+	} else if err := s.letIn(ctx, cn); err != nil {
+		return err
+	}
+	if !resumed {
+		if err := s.makeState(ctx, cn, changed); err != nil {
+			return err
+		}
+	}
+	var err error
+	if s.before, err = remembered(ctx, cn); err != nil {
+		return err
+	}
+	_, refused, err := variables.Change(ctx, cn, wanted)
+	for _, text := range refused {
+		s.tell(snapshot.Note{Text: text})
+	}
+	return err
+}
+
+// makeState makes the database in which the server remembers this job, and the present values of the variables.
+func (s *Server) makeState(ctx context.Context, cn *sql.Conn, changed []variables.Setting) error {
+	for _, statement := range makeStateSQL {
+		if err := exec(ctx, cn, statement); err != nil {
+			return err
+		}
+	}
+	have, err := variables.Globals(ctx, cn)
+	if err != nil {
+		return err
+	}
+	statements := [][]any{{"START TRANSACTION"}}
+	for _, v := range changed {
+		if value, known := have[v.Name]; known {
+			statements = append(statements, []any{addSettingSQL, v.Name, value})
+		}
+	}
+	for _, statement := range append(statements, []any{addJobSQL, s.job.ID}, []any{"COMMIT"}) {
+		if err := exec(ctx, cn, statement[0].(string), statement[1:]...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// remembered are the variables as they were before the first try, in the order in which they are put back.
+func remembered(ctx context.Context, cn *sql.Conn) (before []variables.Setting, err error) {
+	values := map[string]string{}
+	var name, value string
+	err = conn.EachRow(ctx, cn, settingsSQL, []any{&name, &value}, func() { values[name] = value })
+	for _, v := range slices.Backward(variables.All) {
+		if value, known := values[v.Name]; known {
+			before = append(before, variables.Setting{Name: v.Name, Value: value})
+		}
+	}
+	return before, err
+}
+
+// afterKilledReplay stops a replay that is still linked to a source that is gone, and puts back what it had set.
+func (s *Server) afterKilledReplay(ctx context.Context, cn *sql.Conn) error {
+	links, err := one[int](ctx, cn, replayLinksSQL)
+	if err != nil || links == 0 {
+		return err
+	}
+	if err := exec(ctx, cn, stopReplicaSQL); err != nil {
+		return err
+	}
+	before, err := remembered(ctx, cn)
+	if err != nil {
+		return err
+	}
+	replayed := variables.During(variables.Replay|variables.Haste, s.job.Schema.Settings)
+	s.before = slices.DeleteFunc(before, func(b variables.Setting) bool {
+		return !slices.ContainsFunc(replayed, func(r variables.Setting) bool { return r.Name == b.Name })
+	})
+	return s.putBack(ctx, cn)
+}
+
+// putBack sets what openFor changed.
+func (s *Server) putBack(ctx context.Context, cn *sql.Conn) error {
+	_, refused, err := variables.Change(ctx, cn, s.before)
+	for _, text := range refused {
+		s.note(snapshot.Note{Text: text})
+	}
+	if err == nil {
+		s.before = nil
+	}
+	return err
+}

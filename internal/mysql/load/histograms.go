@@ -1,0 +1,36 @@
+package load
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// makeHistograms computes a table's histograms from its restored rows. One that cannot be made is noted.
+func (s *Server) makeHistograms(ctx context.Context, cn *sql.Conn, t snapshot.Table) error {
+	for _, h := range t.Histograms {
+		statement := fmt.Sprintf(histogramSQL, quoteID(t.ID()), sqltext.Identifier(h.Column), h.Buckets)
+		if h.AutoUpdate {
+			statement += " AUTO UPDATE"
+		}
+		var table, operation, kind, text, problem string
+		err := conn.EachRow(ctx, cn, statement, []any{&table, &operation, &kind, &text}, func() {
+			if kind != "status" {
+				problem = text
+			}
+		})
+		if conn.ErrorNumber(err) != 0 {
+			problem = err.Error()
+		} else if err != nil {
+			return err
+		}
+		if problem != "" {
+			s.note(snapshot.Note{Text: fmt.Sprintf("the histogram of %s.%s could not be made: %s", t.ID(), h.Column, problem), SQL: statement})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package load
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+const (
+	encrypted   = " ENCRYPTION='Y'"
+	unencrypted = " ENCRYPTION='N'"
+)
+
+// checkKeyring warns of what is encrypted at the source and cannot be here. Those tables and databases are made
+// without encryption: a keyring is set up in the server's installation, which a restore does not touch.
+func (s *Server) checkKeyring(ctx context.Context, cn *sql.Conn) (err error) {
+	has, err := variables.HasKeyring(ctx, cn)
+	if s.noKeyring = !has; err != nil || has {
+		return err
+	}
+	warn := func(kind, name, statement string) {
+		s.tell(snapshot.Note{Of: kind + " " + name, SQL: statement + encrypted, Text: fmt.Sprintf(
+			"%s %s is encrypted at the source and NOT ENCRYPTED here, for this server has no keyring: set one up, then run %s",
+			kind, name, statement+encrypted)})
+	}
+	for _, d := range s.job.Schema.Databases {
+		if s.plain(d.Create) != d.Create {
+			warn("database", d.Name, "ALTER DATABASE "+sqltext.Identifier(d.Name))
+		}
+	}
+	for _, t := range s.job.Schema.Tables {
+		if s.plain(t.Create) != t.Create {
+			warn("table", t.ID().String(), "ALTER TABLE "+quoteID(t.ID()))
+		}
+	}
+	return nil
+}
+
+// plain is a definition as this server can have it.
+func (s *Server) plain(create string) string {
+	if !s.noKeyring {
+		return create
+	}
+	for _, clause := range []string{encrypted, strings.Replace(encrypted, "'Y'", "'y'", 1)} {
+		if at := indexUnquoted(create, clause); at >= 0 {
+			return create[:at] + unencrypted + create[at+len(clause):]
+		}
+	}
+	return create
+}

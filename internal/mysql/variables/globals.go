@@ -1,0 +1,81 @@
+package variables
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+)
+
+// Server is a session, or a pool of them, whose account has SYSTEM_VARIABLES_ADMIN.
+type Server interface {
+	conn.Querier
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
+}
+
+const (
+	globalsSQL   = `SELECT LOWER(VARIABLE_NAME), COALESCE(VARIABLE_VALUE, '') FROM performance_schema.global_variables`
+	setGlobalSQL = `SET GLOBAL %s = %s`
+)
+
+// Globals reads a server's global variables. One that is DISABLED since its start is left out, for it cannot be set.
+func Globals(ctx context.Context, server Server) (map[string]string, error) {
+	all := map[string]string{}
+	var name, value string
+	err := conn.EachRow(ctx, server, globalsSQL, []any{&name, &value}, func() {
+		if value != "DISABLED" {
+			all[name] = value
+		}
+	})
+	return all, err
+}
+
+// Change sets the global variables that the server has and that differ, until it restarts. It returns them as they were,
+// also with an error. refused has a sentence for each value that the server does not know, such as a time zone.
+func Change(ctx context.Context, server Server, wanted []Setting) (before []Setting, refused []string, err error) {
+	have, err := Globals(ctx, server)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, s := range wanted {
+		was, known := have[s.Name]
+		if !known || was == s.Value {
+			continue
+		}
+		before = append(before, Setting{s.Name, was})
+		if _, err := server.ExecContext(ctx, fmt.Sprintf(setGlobalSQL, s.Name, s.SQL())); slices.Contains(badValue, conn.ErrorNumber(err)) {
+			before = before[:len(before)-1]
+			refused = append(refused, fmt.Sprintf("%s stays %q, for this server refuses %q: %s", s.Name, was, s.Value, err))
+		} else if err != nil {
+			return before, refused, fmt.Errorf("set %s: %w", s.Name, err)
+		}
+	}
+	return before, refused, nil
+}
+
+// badValue are the server's errors for a value that it does not know: any, an engine, a time zone, a locale.
+var badValue = []uint16{1231, 1286, 1298, 1649}
+
+// PutBack undoes Change. It tries every variable, whatever fails.
+func PutBack(ctx context.Context, server Server, before []Setting) (all error) {
+	for _, s := range slices.Backward(before) {
+		if _, err := server.ExecContext(ctx, fmt.Sprintf(setGlobalSQL, s.Name, s.SQL())); err != nil {
+			all = errors.Join(all, fmt.Errorf("put %s back to %s: %w", s.Name, s.SQL(), err))
+		}
+	}
+	return all
+}
+
+// keyringSQL counts the active keyrings, components and plugins. 8.0.24.
+const keyringSQL = `SELECT (SELECT COUNT(*) FROM performance_schema.keyring_component_status
+  WHERE STATUS_KEY = 'Component_status' AND STATUS_VALUE = 'Active')
+ + (SELECT COUNT(*) FROM information_schema.PLUGINS WHERE PLUGIN_TYPE = 'KEYRING' AND PLUGIN_STATUS = 'ACTIVE')`
+
+// HasKeyring reports whether a server can encrypt tables.
+func HasKeyring(ctx context.Context, server Server) (bool, error) {
+	counts, err := conn.Column[int](ctx, server, keyringSQL)
+	return err == nil && counts[0] > 0, err
+}

@@ -1,0 +1,225 @@
+// Package variables says what a backup does with each server variable that changes what a definition, a load, an index
+// or a replay does. A snapshot records them, and a restore sets them before the first row and puts them back afterwards.
+package variables
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+)
+
+// Variable is a server variable that a restore depends on. A server of another version may not have it.
+type Variable struct {
+	Name string
+	// When names the parts of a restore in which it is set. It is 0 for one that is only kept or compared.
+	When Phase
+	// Value is what it is set to. AsAtSource takes the value that the snapshot recorded.
+	Value string
+	// Default stands in for the source's value where an older snapshot did not record it.
+	Default string
+	// Keep says how a new server gets the source's value for good.
+	Keep Keep
+	// Effect says what another value changes, for a variable that only the start of a server can set. A restore warns of
+	// it before the first row if a table's definition contains Concerns.
+	Effect, Concerns string
+}
+
+// AsAtSource is the Value of a variable that is set as it was at the source.
+const AsAtSource = "\x00source"
+
+// Phase is a set of parts of a restore.
+type Phase int
+
+// The parts of a restore.
+const (
+	Session Phase = 1 << iota // the sessions that load rows and make definitions
+	Load                      // the whole server, while a snapshot is loaded
+	Replay                    // the whole server, while the binary log is replayed
+	Haste                     // as Replay, unless every commit is to be synced
+)
+
+// Keep is a way in which a new server gets the source's value for good.
+type Keep int
+
+// The ways to keep a value. At a server that is not new, a note names each Persisted variable that differs.
+const (
+	InFile    Keep = 1 << iota // in its my.cnf
+	Persisted                  // by SET PERSIST, once the snapshot is loaded
+)
+
+const (
+	largestPacket = "1073741824"
+	largestCache  = "18446744073709547520"
+	otherWords    = "full-text keys find other words"
+)
+
+// All has a row for each variable. They are set in this order, and put back in the opposite one.
+//
+// The binary log itself has these for each statement, so a replay needs nothing for them: sql_mode, the character sets and
+// collations, auto_increment_increment and _offset, foreign_key_checks, unique_checks, explicit_defaults_for_timestamp,
+// default_collation_for_utf8mb4, sql_require_primary_key and default_table_encryption.
+var All = []Variable{
+	// These refuse what the source may have accepted, under its own or a session's value.
+	{Name: "innodb_strict_mode", When: Session | Replay, Value: "OFF", Keep: InFile},
+	{Name: "restrict_fk_on_non_standard_key", When: Session | Replay, Value: "OFF", Keep: InFile},
+	{Name: "log_bin_trust_function_creators", When: Load | Replay, Value: "ON", Keep: InFile},
+	{Name: "sql_require_primary_key", When: Session, Value: "OFF", Keep: Persisted},
+	{Name: "table_encryption_privilege_check", When: Load | Replay, Value: "OFF"},
+	{Name: "max_allowed_packet", When: Load | Replay, Value: largestPacket, Keep: InFile},
+	{Name: "replica_max_allowed_packet", When: Replay, Value: largestPacket},
+	{Name: "max_binlog_cache_size", When: Replay, Value: largestCache},
+	{Name: "max_binlog_stmt_cache_size", When: Replay, Value: largestCache},
+	{Name: "parser_max_mem_size", When: Session | Replay, Value: "18446744073709551615"},
+	{Name: "max_heap_table_size", When: Session | Replay, Value: "68719476736", Keep: InFile},
+	{Name: "replica_allow_higher_version_source", When: Replay, Value: "ON"},
+	{Name: "local_infile", When: Load, Value: "ON"},
+	{Name: "disabled_storage_engines"}, // a restore refuses a server that lacks the engine of a table
+
+	// These change what a definition means.
+	{Name: "lower_case_table_names", Keep: InFile}, // a restore refuses a server with another value
+	{Name: "sql_mode", Keep: InFile | Persisted},   // see SQLMode
+	{Name: "character_set_server", Keep: InFile | Persisted},
+	{Name: "collation_server", Keep: InFile | Persisted},
+	{Name: "default_collation_for_utf8mb4", When: Session, Value: "utf8mb4_0900_ai_ci", Keep: InFile},
+	{Name: "explicit_defaults_for_timestamp", When: Session, Value: "ON", Keep: InFile | Persisted},
+	{Name: "sql_generate_invisible_primary_key", When: Session, Value: "OFF", Keep: InFile},
+	{Name: "default_table_encryption", When: Session, Value: "OFF"}, // not kept: a new server has no keyring
+	{Name: "default_storage_engine", When: Replay, Value: AsAtSource, Keep: InFile},
+	{Name: "innodb_default_row_format", When: Load | Replay, Value: AsAtSource, Keep: InFile},
+	// Without it, a table that is altered is given to the system's tablespace by name.
+	{Name: "innodb_file_per_table", When: Load | Replay, Value: "ON"},
+	{Name: "myisam_data_pointer_size", When: Load | Replay, Value: AsAtSource},
+	{Name: "group_concat_max_len", When: Replay, Value: AsAtSource, Keep: InFile}, // decides the types of a view's columns
+	{Name: "innodb_page_size", Keep: InFile, Effect: "other rows and keys are too long", Concerns: "ENGINE=InnoDB"},
+	{Name: "innodb_native_foreign_keys", Keep: InFile, Effect: "cascades are logged in another way", Concerns: " FOREIGN KEY "},
+	{Name: "enable_cascade_triggers", Keep: Persisted},
+
+	// These change what generated columns, functional keys and checks compute.
+	{Name: "time_zone", When: Replay, Value: AsAtSource, Keep: Persisted}, // a load sets it for each table that computes
+	{Name: "system_time_zone"},
+	{Name: "lc_time_names", When: Session | Replay, Value: AsAtSource, Default: "en_US", Keep: InFile},
+	{Name: "default_week_format", When: Session | Replay, Value: AsAtSource, Default: "0", Keep: InFile},
+	{Name: "div_precision_increment", When: Session | Replay, Value: AsAtSource, Default: "4", Keep: InFile},
+	{Name: "block_encryption_mode", When: Session | Replay, Value: AsAtSource, Keep: Persisted},
+	{Name: "max_points_in_geometry", When: Session | Replay, Value: AsAtSource},
+	{Name: "regexp_time_limit", When: Load | Replay, Value: AsAtSource, Keep: InFile},
+	{Name: "regexp_stack_limit", When: Load | Replay, Value: AsAtSource, Keep: InFile},
+
+	// These change which words a full-text key holds.
+	{Name: "innodb_ft_enable_stopword", When: Session | Replay, Value: AsAtSource, Keep: Persisted},
+	{Name: StopwordTable, When: Replay, Value: AsAtSource, Keep: Persisted}, // a load sets it once that table has its rows
+	{Name: "innodb_ft_min_token_size", Keep: InFile, Effect: otherWords, Concerns: "FULLTEXT KEY"},
+	{Name: "innodb_ft_max_token_size", Keep: InFile, Effect: otherWords, Concerns: "FULLTEXT KEY"},
+	{Name: "ngram_token_size", Keep: InFile, Effect: otherWords, Concerns: "FULLTEXT KEY"},
+	{Name: "ft_min_word_len", Keep: InFile, Effect: otherWords, Concerns: "FULLTEXT KEY"},
+	{Name: "ft_max_word_len", Keep: InFile, Effect: otherWords, Concerns: "FULLTEXT KEY"},
+	{Name: "ft_stopword_file", Effect: otherWords, Concerns: "FULLTEXT KEY"}, // not kept: the file is on the source's machine
+
+	// These change what accounts are accepted, or may do.
+	{Name: "partial_revokes", Keep: InFile | Persisted},               // a restore refuses a server without it, for it cannot be put back
+	{Name: "mandatory_roles", When: Load, Value: "", Keep: Persisted}, // such a role cannot be dropped
+	{Name: "activate_all_roles_on_login", Keep: Persisted},
+	{Name: "activate_mandatory_roles", Keep: Persisted},
+	{Name: "automatic_sp_privileges", When: Replay, Value: AsAtSource, Keep: InFile},
+	{Name: "authentication_policy", When: Load | Replay, Value: AsAtSource, Keep: Persisted},
+	{Name: "default_authentication_plugin", Keep: InFile},
+	{Name: NativePassword, Keep: InFile},
+	{Name: "default_password_lifetime", Keep: Persisted},
+	{Name: "password_history", When: Load | Replay, Value: "0", Keep: InFile},
+	{Name: "password_reuse_interval", When: Load | Replay, Value: "0", Keep: InFile},
+	{Name: "password_require_current", When: Load | Replay, Value: "OFF", Keep: InFile},
+	// A policy refuses accounts without a password. Its plugin writes _ for the dot. The length is at least the sum of the counts.
+	{Name: "validate_password.policy", When: Load | Replay, Value: "0"},
+	{Name: "validate_password.special_char_count", When: Load | Replay, Value: "0"},
+	{Name: "validate_password.number_count", When: Load | Replay, Value: "0"},
+	{Name: "validate_password.mixed_case_count", When: Load | Replay, Value: "0"},
+	{Name: "validate_password.length", When: Load | Replay, Value: "0"},
+	{Name: "validate_password_policy", When: Load | Replay, Value: "0"},
+	{Name: "validate_password_special_char_count", When: Load | Replay, Value: "0"},
+	{Name: "validate_password_number_count", When: Load | Replay, Value: "0"},
+	{Name: "validate_password_mixed_case_count", When: Load | Replay, Value: "0"},
+	{Name: "validate_password_length", When: Load | Replay, Value: "0"},
+
+	// These change what a replica applies, and whether anything else writes meanwhile.
+	{Name: "event_scheduler", When: Load | Replay, Value: "OFF", Keep: InFile},
+	{Name: "replica_exec_mode", When: Replay, Value: "STRICT"},
+	{Name: "replica_type_conversions", When: Replay, Value: AsAtSource},
+	{Name: "replica_preserve_commit_order", When: Replay, Value: "ON"}, // a replay that stops has all before that, and nothing after
+	{Name: "replica_compressed_protocol", When: Replay, Value: "OFF"},
+	{Name: "init_replica", When: Replay, Value: ""},
+	// A replica skips what came from its own number, as the log of the master that it replaces may say.
+	{Name: "server_id", When: Replay, Value: "4294967293"},
+	// The replica waits for a slow store. The replay itself notices when nothing comes.
+	{Name: "replica_net_timeout", When: Replay, Value: "86400"},
+
+	// These change the speed. With 2, a crash of mysqld alone loses no commit that its binary log has.
+	{Name: "innodb_flush_log_at_trx_commit", When: Load | Haste, Value: "2"},
+	{Name: "sync_binlog", When: Haste, Value: "0"},
+	{Name: "sync_relay_log", When: Replay, Value: "0"},
+	{Name: "sync_source_info", When: Replay, Value: "0"},
+	{Name: "binlog_group_commit_sync_delay", When: Replay, Value: "0"},
+	{Name: "replica_parallel_workers", When: Haste, Value: "4"}, // more help only while commits wait for the disk
+
+	{Name: "version"},
+}
+
+const (
+	// StopwordTable names the table of the words that InnoDB's full-text keys leave out.
+	StopwordTable = "innodb_ft_server_stopword_table"
+	// NativePassword is an option and no variable. A snapshot records it as ON if that plugin is active.
+	NativePassword = "mysql_native_password"
+)
+
+// Setting is a value of a variable, as performance_schema shows it.
+type Setting struct{ Name, Value string }
+
+// During returns the settings for the given parts of a restore. source holds what the snapshot recorded.
+func During(phases Phase, source map[string]string) (all []Setting) {
+	for _, v := range All {
+		value, known := v.Value, true
+		if value == AsAtSource {
+			if value, known = source[v.Name]; !known {
+				value, known = v.Default, v.Default != ""
+			}
+		}
+		if v.When&phases != 0 && known {
+			all = append(all, Setting{v.Name, value})
+		}
+	}
+	return all
+}
+
+// Kept returns the source's settings that a new server keeps in that way.
+func Kept(way Keep, source map[string]string) (all []Setting) {
+	for _, v := range All {
+		if value, known := source[v.Name]; known && v.Keep&way != 0 {
+			all = append(all, Setting{v.Name, value})
+		}
+	}
+	return all
+}
+
+// SQLMode adds to a session's mode those of the source's that change what an expression computes, or let it be computed.
+func SQLMode(mode string, source map[string]string) string {
+	for _, flag := range []string{"NO_UNSIGNED_SUBTRACTION", "TIME_TRUNCATE_FRACTIONAL"} {
+		if slices.Contains(strings.Split(source["sql_mode"], ","), flag) {
+			mode += "," + flag
+		}
+	}
+	return mode
+}
+
+var wholeNumber = regexp.MustCompile(`^-?[0-9]+$`)
+
+// SQL is the value as SET takes it.
+func (s Setting) SQL() string {
+	switch {
+	case wholeNumber.MatchString(s.Value):
+		return s.Value
+	case s.Name == StopwordTable && s.Value == "":
+		return "NULL"
+	}
+	return sqltext.String(s.Value)
+}
