@@ -59,6 +59,10 @@ func explainRestoreError(ctx context.Context, err error, r restoreFlags, done re
 		e.code, e.message = exitUnknown, "interrupted"
 	}
 	_, inReplay := errors.AsType[*restore.ReplayError](err)
+	if stopped, is := errors.AsType[*changes.StoppedError](err); is && ctx.Err() == nil {
+		e.hint = stoppedHint(stopped, r.into+r.dir)
+		return e
+	}
 	switch {
 	case inReplay && errors.Is(err, changes.ErrNotAsLeft):
 		e.code, e.hint = exitRefused, "nothing was changed. Use an empty server, or a point in time after all that this one holds"

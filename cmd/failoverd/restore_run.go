@@ -34,7 +34,7 @@ func (c *cli) runRestore(ctx context.Context, choice restore.Choice, r restoreFl
 	}
 	options := restore.Options{Workers: r.workers, Tables: r.only, Progress: func(p restore.Progress) {
 		if p.Phase == restore.PhaseReplay {
-			line.show("replaying " + several(int(choice.History.GTIDs.Count()), "transaction"))
+			line.show(replayText(p))
 			return
 		}
 		line.show(restoreText(p))

@@ -68,7 +68,9 @@ func mayHoldRows(report restore.Report) bool {
 
 // RestoreServer returns an adapter through which a backup can be restored into the running MySQL server at cfg.
 func RestoreServer(cfg mysql.Config, options load.Options) restore.Server {
-	return restoreServer{changes.NewPlayer(cfg), cfg, options}
+	player := changes.NewPlayer(cfg)
+	player.Synced = options.Passing // an automatic restore resumes after a power cut, and nobody reads its notes
+	return restoreServer{player, cfg, options}
 }
 
 // restoreServer implements restore.Server with the MySQL adapters that load a snapshot and replay a binary log.

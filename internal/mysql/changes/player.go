@@ -8,15 +8,16 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	mathrand "math/rand/v2"
 	"net"
+	"slices"
 	"time"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/server"
 
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -27,138 +28,158 @@ var _ binlog.Player = (*Player)(nil)
 // this program: so MySQL itself applies what MySQL logged. The server must reach
 // this machine, on which a port is open as long as that takes, for an account that exists as long.
 type Player struct {
-	config mysql.Config
+	// Synced has the server sync each commit as it is set to. A replay is then slower, and can be resumed after a power cut.
+	Synced bool
+
+	config   mysql.Config
+	patience time.Duration // see watch
 }
 
-// NewPlayer returns a Player into the server that config names. Its Account needs
-// REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN and RELOAD.
-func NewPlayer(config mysql.Config) *Player { return &Player{config: config} }
+// NewPlayer returns a Player into the server that config names. Its Account needs all privileges.
+func NewPlayer(config mysql.Config) *Player {
+	return &Player{config: config, patience: 10 * time.Minute}
+}
 
 // ErrNotAsLeft says that a server is not what a restore left, nor a replay that broke
 // off: nothing was done to it.
 var ErrNotAsLeft = errors.New("the server is not as the restore left it")
 
 // Play implements binlog.Player. The server may be closed (super_read_only). It must not be a replica, except after an
-// earlier Play that was killed. Afterwards it is not a replica, whether the play succeeded or not. What it has already
-// executed of h is left out.
-func (p *Player) Play(ctx context.Context, from topology.GTIDSet, h *binlog.History) (err error) {
+// earlier Play that was killed. What it has already executed of the history is left out. Whether the play succeeded or
+// not, the server is no replica afterwards, has its own settings again, and has what it executed on disk.
+func (p *Player) Play(ctx context.Context, wanted binlog.Replay) ([]snapshot.Note, error) {
 	db, err := open(p.config)
+	if err != nil {
+		return nil, err
+	}
+	defer db.Close()
+	r := &replay{Replay: wanted, player: p, db: db, all: wanted.From.Union(wanted.History.GTIDs)}
+	r.LeftOut = slices.Clone(r.LeftOut)
+	if err = r.run(ctx); err != nil {
+		err = fmt.Errorf("replay into %s: %w", p.config.Addr, err)
+	}
+	return r.notes, err
+}
+
+// replay is one call of Play.
+type replay struct {
+	binlog.Replay
+	player *Player
+	db     *sql.DB
+	all    topology.GTIDSet // what the server has in the end
+	source *source
+	notes  []snapshot.Note
+	omissions
+}
+
+func (r *replay) run(ctx context.Context) (err error) {
+	version, err := r.check(ctx)
+	if err != nil || r.History.GTIDs.Empty() {
+		return err
+	}
+	host, err := hostSeenBy(ctx, r.player.config.Addr)
 	if err != nil {
 		return err
 	}
-	defer db.Close()
-	var id uint32
-	var version, executed string
-	if err := db.QueryRowContext(ctx, serverSQL).Scan(&id, &version, &executed); err != nil {
-		return fmt.Errorf("replay: %w", err)
+	hasKeyring, err := variables.HasKeyring(ctx, r.db)
+	if err != nil {
+		return err
+	}
+	if r.source, err = serve(ctx, host, version, r.History, hasKeyring); err != nil {
+		return err
+	}
+	var before []variables.Setting
+	defer func() {
+		r.source.close()
+		if r.source.unencrypted.Load() {
+			r.note("tables or databases that the binary log encrypts are NOT ENCRYPTED here, for this server has no keyring", "")
+		}
+		err = errors.Join(err, r.clean(context.WithoutCancel(ctx), before))
+	}()
+	// The link comes before the settings: a restore that finds one knows that they must be put back.
+	if err := r.exec(ctx, stopReplicaSQL, forgetSourceSQL); err != nil {
+		return err
+	}
+	if _, err := r.db.ExecContext(ctx, fmt.Sprintf(changeSourceSQL, r.source.port()), host, r.source.user, r.source.password); err != nil {
+		return fmt.Errorf("the server does not take this program as its source: %w", err)
+	}
+	phases := variables.Replay | variables.Haste
+	if r.player.Synced {
+		phases = variables.Replay
+	}
+	before, refused, err := variables.Change(ctx, r.db, variables.During(phases, r.Settings))
+	for _, text := range refused {
+		r.note("during the replay "+text, "")
+	}
+	if err != nil {
+		return err
+	}
+	if len(r.LeftOut) > 0 { // a replay that was killed may have left some
+		if err := r.dropStandIns(ctx); err != nil {
+			return err
+		}
+	}
+	if err := r.exec(ctx, noFiltersSQL, startReplicaSQL); err != nil {
+		return err
+	}
+	return r.watch(ctx)
+}
+
+// check refuses a server that holds or receives other transactions, and returns its version.
+func (r *replay) check(ctx context.Context) (version string, err error) {
+	var executed, other string
+	if err := r.db.QueryRowContext(ctx, serverSQL).Scan(&version, &executed); err != nil {
+		return "", err
 	}
 	have, err := topology.ParseGTIDSet(executed)
 	if err != nil {
-		return fmt.Errorf("replay: %w", err)
+		return "", err
 	}
-	if more := have.Minus(from.Union(h.GTIDs)); !more.Empty() {
-		return fmt.Errorf("replay: %w: it has executed more than is wanted: %s", ErrNotAsLeft, more)
+	if more := have.Minus(r.all); !more.Empty() {
+		return "", fmt.Errorf("%w: it has executed more than is wanted: %s", ErrNotAsLeft, more)
 	}
-	if h.GTIDs.Empty() {
-		return nil
-	}
-	var other string
-	if err := db.QueryRowContext(ctx, otherSourcesSQL).Scan(&other); err == nil {
-		return fmt.Errorf("replay: %w: it is a replica of %s", ErrNotAsLeft, other)
+	if err := r.db.QueryRowContext(ctx, otherSourcesSQL).Scan(&other); err == nil {
+		return "", fmt.Errorf("%w: it is a replica of %s", ErrNotAsLeft, other)
 	} else if !errors.Is(err, sql.ErrNoRows) {
-		return fmt.Errorf("replay: %w", err)
+		return "", err
 	}
-	host, err := hostSeenBy(ctx, p.config.Addr)
-	if err != nil {
-		return fmt.Errorf("replay: %w", err)
-	}
-	source, err := serve(ctx, host, version, h)
-	if err != nil {
-		return fmt.Errorf("replay: %w", err)
-	}
-	defer source.close()
-	strict, err := conn.Column[string](ctx, db, lenientSQL) // the settings that are on and would stop a replay
-	if err != nil {
-		return fmt.Errorf("replay: %w", err)
-	}
-	defer func() {
-		cleaning, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
-		defer cancel()
-		err = errors.Join(err, p.clean(cleaning, db, id, strict))
-	}()
-	for _, name := range strict {
-		if _, err := db.ExecContext(ctx, fmt.Sprintf(setGlobalSQL, name, "OFF")); err != nil {
-			return fmt.Errorf("replay: %w", err)
-		}
-	}
-	// A replica skips what came from its own number, as the log of the master that it replaces may say.
-	// The number from before is set again in the end, but after a kill, when only a restart brings it back.
-	for _, statement := range []string{stopReplicaSQL, forgetSourceSQL, fmt.Sprintf(setServerIDSQL, 1<<31+mathrand.Uint32N(1<<30))} {
-		if _, err := db.ExecContext(ctx, statement); err != nil {
-			return fmt.Errorf("replay: %w", err)
-		}
-	}
-	if _, err := db.ExecContext(ctx, fmt.Sprintf(changeSourceSQL, source.port()), host, source.user, source.password); err != nil {
-		return fmt.Errorf("replay: the server does not take this program as its source: %w", err)
-	}
-	if _, err := db.ExecContext(ctx, startReplicaSQL); err != nil {
-		return fmt.Errorf("replay: %w", err)
-	}
-	return p.await(ctx, db, from.Union(h.GTIDs), source)
+	return version, nil
 }
 
-// cleanTimeout bounds how long a server takes to forget its source.
-const cleanTimeout = 30 * time.Second
+// cleanTimeout bounds how long a server takes to stop the replay and write it to disk.
+const cleanTimeout = 2 * time.Minute
 
-// await returns when the server has executed all, or its replication failed.
-func (p *Player) await(ctx context.Context, db *sql.DB, all topology.GTIDSet, source *source) error {
-	for {
-		var late int
-		if err := db.QueryRowContext(ctx, waitExecutedSQL, all.String()).Scan(&late); err != nil {
-			return fmt.Errorf("replay: %w", err)
-		}
-		if late == 0 {
-			return nil
-		}
-		if err := source.failure(); err != nil {
-			return fmt.Errorf("replay: %w", err)
-		}
-		var number int
-		var message string
-		err := db.QueryRowContext(ctx, replicaErrorsSQL).Scan(&number, &message)
-		if err == nil {
-			return fmt.Errorf("replay: the server stopped: %s (error %d)%s", message, number, adviceFor(number))
-		}
-		if !errors.Is(err, sql.ErrNoRows) {
-			return fmt.Errorf("replay: %w", err)
-		}
+// clean ends the link. If a step fails, the link stays, so that the next try of the restore does the rest.
+func (r *replay) clean(ctx context.Context, before []variables.Setting) error {
+	ctx, cancel := context.WithTimeout(ctx, cleanTimeout)
+	defer cancel()
+	err := errors.Join(r.exec(ctx, stopReplicaSQL), variables.PutBack(ctx, r.db, before))
+	if err == nil && r.standIns {
+		err = r.dropStandIns(ctx)
 	}
+	if err == nil {
+		err = r.exec(ctx, syncBinlogSQL, forgetSourceSQL, syncEnginesSQL)
+	}
+	if err != nil {
+		return fmt.Errorf("after the replay: %w", err)
+	}
+	return nil
 }
 
-// errNoXA is the server's error for an XA transaction that it does not know.
-const errNoXA = 1397
-
-// adviceFor says what to do about an error of which only the log knows the reason.
-func adviceFor(number int) string {
-	if number != errNoXA {
-		return ""
-	}
-	return ": an XA transaction was prepared when the snapshot was taken, which lacks it, and was committed later. " +
-		"Take a snapshot from before it was prepared, or one from after its end (--snapshot)"
-}
-
-func (p *Player) clean(ctx context.Context, db *sql.DB, id uint32, strict []string) error {
-	var all []error
-	statements := []string{stopReplicaSQL, forgetSourceSQL, fmt.Sprintf(setServerIDSQL, id)}
-	for _, name := range strict {
-		statements = append(statements, fmt.Sprintf(setGlobalSQL, name, "ON"))
-	}
+func (r *replay) exec(ctx context.Context, statements ...string) error {
 	for _, statement := range statements {
-		if _, err := db.ExecContext(ctx, statement); err != nil {
-			all = append(all, fmt.Errorf("after the replay: %s: %w", statement, err))
+		if _, err := r.db.ExecContext(ctx, statement); err != nil {
+			return fmt.Errorf("%s: %w", statement, err)
 		}
 	}
-	return errors.Join(all...)
+	return nil
+}
+
+// note adds a note, unless it is there.
+func (r *replay) note(text, statement string) {
+	if n := (snapshot.Note{Text: text, SQL: statement}); !slices.Contains(r.notes, n) {
+		r.notes = append(r.notes, n)
+	}
 }
 
 // hostSeenBy is this machine's address on the way to addr.
@@ -174,7 +195,7 @@ func hostSeenBy(ctx context.Context, addr string) (string, error) {
 }
 
 // serve listens on a free port of host.
-func serve(ctx context.Context, host, version string, h *binlog.History) (*source, error) {
+func serve(ctx context.Context, host, version string, h *binlog.History, hasKeyring bool) (*source, error) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		return nil, err
@@ -185,7 +206,7 @@ func serve(ctx context.Context, host, version string, h *binlog.History) (*sourc
 	}
 	var secret [12]byte
 	_, _ = rand.Read(secret[:]) // never fails (documentation of crypto/rand)
-	s := &source{listener: listener, history: h, user: binlog.ReplayUser, password: hex.EncodeToString(secret[:]),
+	s := &source{listener: listener, history: h, hasKeyring: hasKeyring, user: binlog.ReplayUser, password: hex.EncodeToString(secret[:]),
 		config: server.NewServer(version, gomysql.DEFAULT_COLLATION_ID, gomysql.AUTH_CACHING_SHA2_PASSWORD, key, nil)}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	s.running.Go(s.accept)

@@ -104,10 +104,13 @@ func playHistory(t *testing.T, setting string) {
 	assert.Equal(t, byTime.GTIDs.String(), byGTID.GTIDs.String())
 	require.Greater(t, byGTID.Segments, 3)
 
-	player := NewPlayer(configOf(b))
+	play := func(ctx context.Context, from topology.GTIDSet, h *binlog.History) error {
+		_, err := NewPlayer(configOf(b)).Play(ctx, binlog.Replay{From: from, History: h})
+		return err
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	require.NoError(t, player.Play(ctx, snapshotOfA, byTime))
+	require.NoError(t, play(ctx, snapshotOfA, byTime))
 	assert.Equal(t, middle.String(), executed(t, b).String())
 	assert.Equal(t, sums, checksums(t, b, "kept", "made"))
 	var id string
@@ -123,9 +126,9 @@ func playHistory(t *testing.T, setting string) {
 
 	// Another try finds some of it there, and what a killed one left; another link it leaves alone.
 	exec(t, b, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = 1, SOURCE_USER = 'replay', SOURCE_AUTO_POSITION = 1")
-	require.NoError(t, player.Play(ctx, snapshotOfA, byTime))
+	require.NoError(t, play(ctx, snapshotOfA, byTime))
 	exec(t, b, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = 1, SOURCE_USER = 'another'")
-	err = player.Play(ctx, snapshotOfA, byTime)
+	err = play(ctx, snapshotOfA, byTime)
 	require.ErrorIs(t, err, ErrNotAsLeft)
 	assert.ErrorContains(t, err, "is a replica of 127.0.0.1:1")
 	exec(t, b, "RESET REPLICA ALL")
@@ -144,11 +147,14 @@ func playHistory(t *testing.T, setting string) {
 	rest.From, rest.ToGTIDs = middle, executed(t, a)
 	end, err := binlog.FindHistory(t.Context(), rest)
 	require.NoError(t, err)
-	err = player.Play(ctx, middle, end)
-	assert.ErrorContains(t, err, "the server stopped")
+	err = play(ctx, middle, end)
+	var stopped *StoppedError
+	require.ErrorAs(t, err, &stopped)
+	assert.Equal(t, fmt.Sprintf("%s:%d", uuidOf(t, a), middle.Last(uuidOf(t, a))+1), stopped.GTID)
+	assert.ErrorContains(t, err, "on table work.kept; Can't find record")
 
 	exec(t, b, "CREATE TABLE work.own (id INT PRIMARY KEY)")
-	err = player.Play(ctx, middle, end)
+	err = play(ctx, middle, end)
 	require.ErrorIs(t, err, ErrNotAsLeft)
 	assert.ErrorContains(t, err, "executed more than is wanted: "+uuidOf(t, b)+":1")
 }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
@@ -26,6 +27,7 @@ type source struct {
 	config         *server.Server
 	history        *binlog.History
 	user, password string
+	hasKeyring     bool // the replica can encrypt tables
 
 	// ctx lives as long as the source, which outlives any call.
 	ctx     context.Context
@@ -34,6 +36,12 @@ type source struct {
 
 	mu    sync.Mutex
 	conns map[net.Conn]bool
+	// endFeed ends the feed of the replica's latest connection.
+	endFeed context.CancelFunc
+
+	sent        atomic.Int64 // bytes of events
+	complete    atomic.Bool  // the latest feed has sent all
+	unencrypted atomic.Bool  // a statement was sent without its encryption
 }
 
 func (s *source) port() int { return s.listener.Addr().(*net.TCPAddr).Port }
@@ -76,7 +84,7 @@ func (s *source) accept() {
 		}
 		s.running.Go(func() {
 			defer conn.Close()
-			session := &session{source: s}
+			session := &session{source: s, conn: conn}
 			c, err := s.config.NewConn(conn, s.user, s.password, session)
 			for err == nil && !c.Closed() {
 				err = c.HandleCommand() // the replica sees what went wrong, and comes again
@@ -90,6 +98,7 @@ func (s *source) accept() {
 type session struct {
 	server.EmptyHandler
 	source *source
+	conn   net.Conn
 }
 
 // UseDB implements server.Handler.
@@ -136,34 +145,61 @@ func (s *session) HandleBinlogDump(gomysql.Position) (*replication.BinlogStreame
 	return nil, gomysql.NewError(gomysql.ER_UNKNOWN_ERROR, "a replay is read by GTID")
 }
 
-// HandleBinlogDumpGTID implements server.ReplicationHandler.
+// HandleBinlogDumpGTID implements server.ReplicationHandler. It writes to the connection itself, for the library would
+// make a system call for each event, and returns when the connection is of no more use.
 func (s *session) HandleBinlogDumpGTID(has *gomysql.MysqlGTIDSet) (*replication.BinlogStreamer, error) {
 	set, err := topology.ParseGTIDSet(has.String())
 	if err != nil {
 		return nil, err
 	}
-	stream := replication.NewBinlogStreamerWithChanSize(64)
-	// This is also used long after the feed ended, because the reader waits for more.
-	context.AfterFunc(s.source.ctx, func() { stream.AddErrorToStreamer(context.Cause(s.source.ctx)) })
-	s.source.running.Go(func() {
-		if err := s.source.feed(stream, set); err != nil {
-			s.source.cancel(err)
-		}
-	})
-	return stream, nil
+	ctx, cancel := s.source.beginFeed()
+	defer cancel()
+	defer s.conn.Close()
+	context.AfterFunc(ctx, func() { s.conn.Close() })
+	stream := newStream(s.conn)
+	err = s.source.feed(ctx, stream, set)
+	switch {
+	case ctx.Err() != nil || stream.flush() != nil: // the replica is gone, and may come again
+	case err != nil:
+		s.source.cancel(err)
+	default:
+		s.source.complete.Store(true)
+		<-ctx.Done()
+	}
+	return nil, errClosed
+}
+
+// beginFeed ends the feed of an earlier connection, and returns the context of a new one.
+func (s *source) beginFeed() (context.Context, context.CancelFunc) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.endFeed != nil {
+		s.endFeed()
+	}
+	s.complete.Store(false)
+	ctx, cancel := context.WithCancel(s.ctx)
+	s.endFeed = cancel
+	return ctx, cancel
 }
 
 // feed gives the history to a stream, but for what the replica has.
-func (s *source) feed(stream *replication.BinlogStreamer, has topology.GTIDSet) error {
+func (s *source) feed(ctx context.Context, stream *stream, has topology.GTIDSet) error {
 	add := func(raw []byte) error {
-		return stream.AddEventToStreamer(&replication.BinlogEvent{RawData: append([]byte(nil), raw...)})
+		if !s.hasKeyring {
+			if plain := withoutEncryption(raw); plain != nil {
+				raw = plain
+				s.unencrypted.Store(true)
+			}
+		}
+		s.sent.Add(int64(len(raw)))
+		return stream.send(raw)
 	}
 	if err := add(artificialRotate()); err != nil {
 		return nil // the source is closed
 	}
 	skip := false
 	var format, told []byte
-	err := s.history.Play(s.ctx, has, func(e binlog.Event) error {
+	err := s.history.Play(ctx, has, func(e binlog.Event) error {
 		if e.Format { // a replica takes one within a transaction for a source that crashed
 			format = continued(e.Raw)
 			return nil

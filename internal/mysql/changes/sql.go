@@ -11,25 +11,47 @@ const (
 	linkSQL = `SELECT SOURCE_UUID, SERVICE_STATE, RECEIVED_TRANSACTION_SET, IF(LAST_HEARTBEAT_TIMESTAMP > '2000-01-01', TIMESTAMPDIFF(MICROSECOND, LAST_HEARTBEAT_TIMESTAMP, NOW(6)), NULL)
 FROM performance_schema.replication_connection_configuration JOIN performance_schema.replication_connection_status USING (CHANNEL_NAME) WHERE CHANNEL_NAME = '' AND HOST <> ''`
 
-	// For a replay: REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, RELOAD, and SELECT on performance_schema.
+	// For a replay, whose account has all privileges.
 	// otherSourcesSQL names the sources that the server has, but for a replay's.
 	otherSourcesSQL = `SELECT CONCAT(HOST, ':', PORT) FROM performance_schema.replication_connection_configuration WHERE HOST <> '' AND ` +
 		`USER <> '` + binlog.ReplayUser + `' LIMIT 1`
-	serverSQL = `SELECT @@GLOBAL.server_id, @@GLOBAL.version, @@GLOBAL.gtid_executed`
-	// lenientSQL names settings that refuse definitions which the source let in: their
-	// values are in no binary log, and an applier begins with the global ones.
-	lenientSQL = `SELECT VARIABLE_NAME FROM performance_schema.global_variables
-WHERE VARIABLE_NAME IN ('innodb_strict_mode', 'restrict_fk_on_non_standard_key') AND VARIABLE_VALUE = 'ON'`
-	setGlobalSQL    = `SET GLOBAL %s = %s`
-	setServerIDSQL  = `SET GLOBAL server_id = %d`
+	serverSQL       = `SELECT @@GLOBAL.version, @@GLOBAL.gtid_executed`
 	changeSourceSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = %d, SOURCE_USER = ?, SOURCE_PASSWORD = ?, ` +
 		`SOURCE_AUTO_POSITION = 1, SOURCE_SSL = 0, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 3, ` +
 		`SOURCE_HEARTBEAT_PERIOD = 0, SOURCE_DELAY = 0`
-	startReplicaSQL  = `START REPLICA`
-	stopReplicaSQL   = `STOP REPLICA`
-	forgetSourceSQL  = `RESET REPLICA ALL`
-	waitExecutedSQL  = `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, 1)`
-	replicaErrorsSQL = `SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.replication_connection_status WHERE LAST_ERROR_NUMBER <> 0
-UNION ALL SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.replication_applier_status_by_coordinator WHERE LAST_ERROR_NUMBER <> 0
-UNION ALL SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.replication_applier_status_by_worker WHERE LAST_ERROR_NUMBER <> 0`
+	// noFiltersSQL takes the server's own filters from the link, for they would leave transactions out without a word.
+	noFiltersSQL = `CHANGE REPLICATION FILTER REPLICATE_DO_DB = (), REPLICATE_IGNORE_DB = (), REPLICATE_DO_TABLE = (),
+ REPLICATE_IGNORE_TABLE = (), REPLICATE_WILD_DO_TABLE = (), REPLICATE_WILD_IGNORE_TABLE = (), REPLICATE_REWRITE_DB = () FOR CHANNEL ''`
+	ignoreTablesSQL = `CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (%s) FOR CHANNEL ''`
+	startReplicaSQL = `START REPLICA`
+	startApplierSQL = `START REPLICA SQL_THREAD`
+	startBeforeSQL  = `START REPLICA SQL_THREAD UNTIL SQL_BEFORE_GTIDS = '%s'`
+	startThroughSQL = `START REPLICA SQL_THREAD UNTIL SQL_AFTER_GTIDS = '%s'`
+	skipSQL         = `SET GLOBAL gtid_purged = '+%s'`
+	stopReplicaSQL  = `STOP REPLICA`
+	forgetSourceSQL = `RESET REPLICA ALL`
+	syncBinlogSQL   = `FLUSH NO_WRITE_TO_BINLOG BINARY LOGS`
+	syncEnginesSQL  = `FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS`
+	waitExecutedSQL = `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?)`
+	// threadsSQL reads how the link is. The last two are a transaction that a worker executes, and what that worker does.
+	threadsSQL = `SELECT c.SERVICE_STATE <> 'OFF', c.LAST_ERROR_MESSAGE, a.SERVICE_STATE <> 'OFF', COALESCE(w.gtid, ''), COALESCE(w.state, '')
+FROM performance_schema.replication_connection_status c JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)
+LEFT JOIN (SELECT APPLYING_TRANSACTION AS gtid, PROCESSLIST_STATE AS state
+ FROM performance_schema.replication_applier_status_by_worker LEFT JOIN performance_schema.threads USING (THREAD_ID)
+ WHERE APPLYING_TRANSACTION <> '' ORDER BY APPLYING_TRANSACTION_START_APPLY_TIMESTAMP LIMIT 1) w ON TRUE
+WHERE CHANNEL_NAME = ''`
+	// applierErrorSQL reads why the applier stopped. The coordinator only says that a worker failed, and with error 3030 a
+	// worker only says that another did.
+	applierErrorSQL = `SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE, gtid FROM (
+ SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE, APPLYING_TRANSACTION AS gtid, APPLYING_TRANSACTION_START_APPLY_TIMESTAMP AS began
+ FROM performance_schema.replication_applier_status_by_worker
+ UNION ALL SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE, '', NULL FROM performance_schema.replication_applier_status_by_coordinator) e
+WHERE LAST_ERROR_NUMBER <> 0 ORDER BY LAST_ERROR_NUMBER = 3030, gtid = '', began LIMIT 1`
+
+	tableThereSQL = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
+	// An empty table stands in for one that was left out, for the length of a statement. It is known by its column.
+	makeStandInSQL = `CREATE TABLE %s (failoverd_left_out INT PRIMARY KEY)`
+	standInsSQL    = `SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.COLUMNS WHERE COLUMN_NAME = 'failoverd_left_out'`
+	dropStandInSQL = `DROP TABLE %s`
+	withoutLogSQL  = `SET SESSION sql_log_bin = 0, foreign_key_checks = 0`
 )

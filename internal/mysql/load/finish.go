@@ -17,7 +17,7 @@ import (
 // any error leaves a server that another try finishes.
 func (s *Server) Finish(ctx context.Context) (notes []snapshot.Note, err error) {
 	if s.sealed {
-		return nil, s.finished(ctx)
+		return s.notes, s.finished(ctx)
 	}
 	err = s.session(ctx, func(cn *sql.Conn) error {
 		if err := s.complete(ctx, cn); err != nil {

@@ -87,6 +87,12 @@ func (s *Server) afterKilledReplay(ctx context.Context, cn *sql.Conn) error {
 	if err := exec(ctx, cn, stopReplicaSQL); err != nil {
 		return err
 	}
+	if id, err := global(ctx, cn, "server_id"); err != nil {
+		return err
+	} else if id != variables.ReplayServerID && !s.opts.Passing {
+		s.tell(snapshot.Note{Text: "the server was restarted during the replay, which does not sync each commit. If its machine lost " +
+			"power or crashed, rows may be missing: restore into an empty server then"})
+	}
 	before, err := remembered(ctx, cn)
 	if err != nil {
 		return err

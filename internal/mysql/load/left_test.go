@@ -176,7 +176,9 @@ func replay(t *testing.T, source, target *testenv.Server, store object.Store, co
 	history, err := binlog.FindHistory(ctx, binlog.HistoryRequest{From: m.GTIDs,
 		Repository: &snapshot.Repository{Product: m.Product, Codec: codec, Places: []snapshot.NamedStore{{Store: store}}}})
 	require.NoError(t, err)
-	require.NoError(t, changes.NewPlayer(mysql.Config{Addr: target.Addr(), Account: mysql.Account{User: "bare"}}).Play(ctx, m.GTIDs, history))
+	_, err = changes.NewPlayer(mysql.Config{Addr: target.Addr(), Account: mysql.Account{User: "bare"}}).Play(ctx,
+		binlog.Replay{From: m.GTIDs, History: history})
+	require.NoError(t, err)
 }
 
 // countAs logs in and counts the rows of a.t.

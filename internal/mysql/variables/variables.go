@@ -150,7 +150,7 @@ var All = []Variable{
 	{Name: "replica_compressed_protocol", When: Replay, Value: "OFF"},
 	{Name: "init_replica", When: Replay, Value: ""},
 	// A replica skips what came from its own number, as the log of the master that it replaces may say.
-	{Name: "server_id", When: Replay, Value: "4294967293"},
+	{Name: "server_id", When: Replay, Value: ReplayServerID},
 	// The replica waits for a slow store. The replay itself notices when nothing comes.
 	{Name: "replica_net_timeout", When: Replay, Value: "86400"},
 
@@ -168,6 +168,8 @@ var All = []Variable{
 const (
 	// StopwordTable names the table of the words that InnoDB's full-text keys leave out.
 	StopwordTable = "innodb_ft_server_stopword_table"
+	// ReplayServerID is the server_id of a server during a replay.
+	ReplayServerID = "4294967293"
 	// NativePassword is an option and no variable. A snapshot records it as ON if that plugin is active.
 	NativePassword = "mysql_native_password"
 )

@@ -164,6 +164,6 @@ const ReplayUser = "replay"
 
 // Player brings a history into a restored server.
 type Player interface {
-	// Play returns when the server, which holds from, has executed all of the history, or cannot.
-	Play(ctx context.Context, from topology.GTIDSet, h *History) error
+	// Play returns when the server has executed all of the history, or cannot. The notes say what it left out.
+	Play(ctx context.Context, r Replay) (notes []snapshot.Note, err error)
 }

@@ -172,7 +172,7 @@ func (d *drill) run(ctx context.Context) (err error) {
 		return fmt.Errorf("read the restored server: %w", err)
 	}
 	if d.History != nil {
-		if err := d.replay(ctx, server); err != nil {
+		if err := d.replay(ctx, server, p.job.Schema); err != nil {
 			d.report.LogFailed = true
 			return fmt.Errorf("replay the binary log: %w", err)
 		}
@@ -222,12 +222,13 @@ func (d *drill) restore(ctx context.Context, server DrillServer) error {
 
 // replay replays the stored binary log, and compares the server's GTIDs with those of the snapshot and the log. No checksum
 // of the rows at that moment exists, but the applier stops at a row that it does not find.
-func (d *drill) replay(ctx context.Context, server DrillServer) error {
-	if d.Progress != nil {
-		d.Progress(Progress{Phase: PhaseReplay})
-	}
+func (d *drill) replay(ctx context.Context, server DrillServer, schema snapshot.Schema) error {
 	began := time.Now()
-	if err := d.timed(PhaseReplay, func() error { return server.Player().Play(ctx, d.Manifest.GTIDs, d.History) }); err != nil {
+	if err := d.timed(PhaseReplay, func() error {
+		notes, err := server.Player().Play(ctx, replayOf(d.Manifest, schema, d.History, d.Progress))
+		d.report.Notes = append(d.report.Notes, notes...)
+		return err
+	}); err != nil {
 		return err
 	}
 	d.report.RTOSeconds += time.Since(began).Seconds()

@@ -24,9 +24,9 @@ type fakePlayer struct {
 	err    error
 }
 
-func (p *fakePlayer) Play(_ context.Context, from topology.GTIDSet, h *binlog.History) error {
-	p.server.job.GTIDs = from.Union(h.GTIDs).Minus(p.loses)
-	return p.err
+func (p *fakePlayer) Play(_ context.Context, r binlog.Replay) ([]snapshot.Note, error) {
+	p.server.job.GTIDs = r.From.Union(r.History.GTIDs).Minus(p.loses)
+	return nil, p.err
 }
 
 func TestADrillFailsWhenARestoreWould(t *testing.T) {

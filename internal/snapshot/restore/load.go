@@ -35,6 +35,10 @@ type Progress struct {
 	Total  int64         `json:"total"`     // bytes of all rows, uncompressed
 	Rate   float64       `json:"rate"`      // bytes/s since the first row was loaded
 	Left   time.Duration `json:"leftNanos"` // at this rate; 0 when not known
+	// Replayed of Transactions are executed, in the phase "replay". Waiting says why that has not advanced for some seconds.
+	Replayed     int64  `json:"replayed,omitempty"`
+	Transactions int64  `json:"transactions,omitempty"`
+	Waiting      string `json:"waiting,omitempty"`
 }
 
 // Report sums up the load of a snapshot: how much was loaded, how long each phase took, and notes for the operator.

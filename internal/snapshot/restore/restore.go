@@ -79,22 +79,24 @@ func (c Choice) Restore(ctx context.Context, server Server, o Options) (result R
 	if c.History == nil {
 		return result, nil
 	}
-	if o.Progress != nil {
-		o.Progress(Progress{Phase: PhaseReplay})
-	}
-	if err := c.replay(ctx, server, target, &result); err != nil {
+	if err := c.replay(ctx, server, target, o, &result); err != nil {
 		return result, &ReplayError{err}
 	}
 	return result, nil
 }
 
 // replay replays the chosen binary log into a server that holds the snapshot, and adds the outcome to result.
-func (c Choice) replay(ctx context.Context, server Server, target ResumableTarget, result *Result) error {
+func (c Choice) replay(ctx context.Context, server Server, target ResumableTarget, o Options, result *Result) error {
 	began, h := time.Now(), c.History
-	if err := server.Play(ctx, c.Manifest.GTIDs, h); err != nil {
+	schema, err := c.Schema(ctx)
+	if err != nil {
 		return err
 	}
-	notes, err := server.DisabledEvents(ctx)
+	notes, err := server.Play(ctx, replayOf(c.Manifest, schema, h, o.Progress))
+	if result.Report.Notes = append(result.Report.Notes, notes...); err != nil {
+		return err
+	}
+	notes, err = server.DisabledEvents(ctx)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // recordingServer is a Server that lists the calls it gets.
@@ -33,9 +32,9 @@ func (s *recordingServer) Open(replayFollows bool) (ResumableTarget, error) {
 	return s, nil
 }
 
-func (s *recordingServer) Play(context.Context, topology.GTIDSet, *binlog.History) error {
+func (s *recordingServer) Play(context.Context, binlog.Replay) ([]snapshot.Note, error) {
 	s.record(fmt.Sprint("play, loaded ", s.finished))
-	return s.playErr
+	return nil, s.playErr
 }
 
 func (s *recordingServer) DisabledEvents(context.Context) ([]snapshot.Note, error) {

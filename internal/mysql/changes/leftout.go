@@ -1,0 +1,211 @@
+package changes
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// What a restore left out must not stop the replay. Nothing is filtered beforehand, for a table of the same name may be
+// made again. When the applier stops, goOn looks at why:
+//
+//   - Rows of a table that was left out are ignored, up to the next statement that names it.
+//   - For such a statement an empty table stands in, so that DROP and RENAME do the rest of their work. Whatever the
+//     stand-in is called afterwards is left out from then on.
+//   - A statement on an account, a view, a routine or an event is skipped if what it needs is missing. It changes no rows.
+
+// omissions is what a replay is doing about the tables that were left out.
+type omissions struct {
+	pausing  bool             // the applier was told where to stop
+	standIns bool             // there may be some
+	tried    topology.GTIDSet // the latest transaction that was tried again
+	skipped  int              // statements
+}
+
+var (
+	// lacksTable are the server's errors for a table that is not there.
+	lacksTable = []int{1017, 1051, 1146}
+	// lacksObject are its errors for a missing table or column, account, grant or role, plugin or library, routine, trigger,
+	// event or server, and keyring.
+	lacksObject = []int{1051, 1054, 1143, 1146, 1356, 1133, 1396, 1410, 3162, 1141, 1147, 1149, 1403, 3523, 3530, 3619, 1126, 1127,
+		1128, 1524, 1305, 1360, 1539, 1477, 3185}
+)
+
+// goOn starts an applier again that stopped for what was left out. Otherwise it says why the applier stopped.
+func (r *replay) goOn(ctx context.Context, executed topology.GTIDSet) error {
+	var number int
+	var message, gtid string
+	err := r.db.QueryRowContext(ctx, applierErrorSQL).Scan(&number, &message, &gtid)
+	switch {
+	case errors.Is(err, sql.ErrNoRows) && r.pausing:
+		return r.applyAll(ctx)
+	case errors.Is(err, sql.ErrNoRows):
+		return errors.New("somebody stopped the server's applier")
+	case err != nil:
+		return err
+	}
+	t, err := r.find(ctx, executed, func(t logged) bool { return gtid == "" || t.gtid.String() == gtid })
+	if err != nil || t.gtid.Empty() {
+		return errors.Join(fmt.Errorf("the server stopped: %s (error %d)", stoppedAt(t, number, message).Message, number), err)
+	}
+	stopped := stoppedAt(t, number, message)
+	again := r.tried.Equal(t.gtid)
+	r.tried = t.gtid
+	switch {
+	case len(t.tables) == 0 && reachOf(t.statement) == nothing && slices.Contains(lacksObject, number):
+		return r.skip(ctx, stopped)
+	case again && r.standIns && !stopped.Passing() && !makesTable(t.statement): // it needs the table's columns
+		return r.skip(ctx, stopped)
+	case again || !slices.Contains(lacksTable, number):
+		return stopped
+	}
+	missing, err := r.missing(ctx)
+	switch {
+	case err != nil:
+		return err
+	case slices.ContainsFunc(t.tables, func(id snapshot.TableID) bool { return slices.Contains(missing, id) }):
+		return r.ignoreRows(ctx, executed, missing, t)
+	case len(namedIn(t, missing)) > 0:
+		return r.standIn(ctx, t, namedIn(t, missing))
+	}
+	return stopped
+}
+
+func makesTable(statement string) bool {
+	return strings.HasPrefix(strings.ToUpper(withoutComments(statement)), "CREATE TABLE")
+}
+
+// namedIn are those of the tables that a statement about tables may name.
+func namedIn(t logged, tables []snapshot.TableID) []snapshot.TableID {
+	if t.statement == "" || reachOf(t.statement) == nothing {
+		return nil
+	}
+	text := strings.ToLower(t.statement)
+	return slices.DeleteFunc(slices.Clone(tables), func(id snapshot.TableID) bool {
+		return !mentions(text, id.Name) || !strings.EqualFold(id.Database, t.database) && !mentions(text, id.Database)
+	})
+}
+
+// missing are the tables that were left out and have not been made since.
+func (r *replay) missing(ctx context.Context) (ids []snapshot.TableID, err error) {
+	for _, id := range r.LeftOut {
+		var there int
+		if err := r.db.QueryRowContext(ctx, tableThereSQL, id.Database, id.Name).Scan(&there); err != nil {
+			return nil, err
+		}
+		if there == 0 {
+			ids = append(ids, id)
+		}
+	}
+	return ids, nil
+}
+
+// applyAll starts the applier without a filter, stand-ins or an end.
+func (r *replay) applyAll(ctx context.Context) error {
+	if r.standIns {
+		if err := r.dropStandIns(ctx); err != nil {
+			return err
+		}
+	}
+	r.pausing = false
+	return r.exec(ctx, noFiltersSQL, startApplierSQL)
+}
+
+// mostSkipNotes bounds how many skipped statements get a note of their own.
+const mostSkipNotes = 50
+
+// skip counts a statement as executed.
+func (r *replay) skip(ctx context.Context, e *StoppedError) error {
+	if r.skipped++; r.skipped <= mostSkipNotes {
+		r.note(fmt.Sprintf("the replay skipped transaction %s (%s), for this server lacks what it needs: %s", e.GTID, e.Statement, e.Message),
+			e.Statement)
+	} else {
+		r.note(fmt.Sprintf("the replay skipped more than these %d statements: \"failoverd backup log\" lists all", mostSkipNotes), "")
+	}
+	if err := r.exec(ctx, fmt.Sprintf(skipSQL, e.GTID)); err != nil {
+		return err
+	}
+	return r.applyAll(ctx)
+}
+
+// ignoreRows has the applier ignore the missing tables, up to the next statement that names one of them.
+func (r *replay) ignoreRows(ctx context.Context, executed topology.GTIDSet, missing []snapshot.TableID, at logged) error {
+	next, err := r.find(ctx, executed, func(t logged) bool { return len(namedIn(t, missing)) > 0 })
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, id := range missing {
+		if names = append(names, sqltext.Identifier(id.Database, id.Name)); slices.Contains(at.tables, id) {
+			r.note(fmt.Sprintf("table %s is not in the snapshot, so the replay skipped the changes of its rows", id), "")
+		}
+	}
+	start := startApplierSQL
+	if r.pausing = !next.gtid.Empty(); r.pausing {
+		start = fmt.Sprintf(startBeforeSQL, next.gtid)
+	}
+	return r.exec(ctx, fmt.Sprintf(ignoreTablesSQL, strings.Join(names, ", ")), start)
+}
+
+// standIn has the applier execute one statement while empty tables stand in for missing ones.
+func (r *replay) standIn(ctx context.Context, t logged, missing []snapshot.TableID) error {
+	r.standIns, r.pausing = true, true
+	if err := r.defineTables(ctx, makeStandInSQL, missing); err != nil {
+		return err
+	}
+	r.LeftOut = slices.DeleteFunc(r.LeftOut, func(id snapshot.TableID) bool { return slices.Contains(missing, id) })
+	return r.exec(ctx, noFiltersSQL, fmt.Sprintf(startThroughSQL, t.gtid))
+}
+
+// dropStandIns drops the stand-ins, under whatever names they have now. Those names are left out.
+func (r *replay) dropStandIns(ctx context.Context) error {
+	var found []snapshot.TableID
+	var id snapshot.TableID
+	if err := conn.EachRow(ctx, r.db, standInsSQL, []any{&id.Database, &id.Name}, func() { found = append(found, id) }); err != nil {
+		return err
+	}
+	for _, id := range found {
+		r.note(fmt.Sprintf("table %s is left out: the snapshot lacks it, or the table that it was made from", id), "")
+	}
+	r.standIns, r.LeftOut = false, append(r.LeftOut, found...)
+	return r.defineTables(ctx, dropStandInSQL, found)
+}
+
+// defineTables runs a statement for each table, past the binary log and past super_read_only.
+func (r *replay) defineTables(ctx context.Context, format string, tables []snapshot.TableID) (err error) {
+	if len(tables) == 0 {
+		return nil
+	}
+	before, _, err := variables.Change(ctx, r.db, []variables.Setting{{Name: "super_read_only", Value: "OFF"}})
+	defer func() {
+		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
+		defer cancel()
+		err = errors.Join(err, variables.PutBack(closing, r.db, before))
+	}()
+	if err != nil {
+		return err
+	}
+	cn, err := r.db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer cn.Close()
+	if _, err := cn.ExecContext(ctx, withoutLogSQL); err != nil {
+		return err
+	}
+	for _, id := range tables {
+		if _, err := cn.ExecContext(ctx, fmt.Sprintf(format, sqltext.Identifier(id.Database, id.Name))); err != nil {
+			return fmt.Errorf("stand-in for table %s: %w", id, err)
+		}
+	}
+	return nil
+}

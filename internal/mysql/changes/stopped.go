@@ -1,0 +1,130 @@
+package changes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// StoppedError says that the server refused a transaction of the binary log.
+type StoppedError struct {
+	GTID string
+	// Statement is the beginning of its statement, without passwords. Tables are those whose rows it changes.
+	Statement string
+	Tables    []snapshot.TableID
+	// Number and Message are the server's.
+	Number  int
+	Message string
+}
+
+func (e *StoppedError) Error() string {
+	var what []string
+	if e.Statement != "" {
+		what = append(what, e.Statement)
+	}
+	for _, id := range e.Tables[:min(len(e.Tables), 5)] {
+		what = append(what, "rows of "+id.String())
+	}
+	text := fmt.Sprintf("the server stopped at transaction %s (%s): %s (error %d)", e.GTID, strings.Join(what, ", "), e.Message, e.Number)
+	if e.LacksXA() {
+		text += ": an XA transaction was prepared when the snapshot was taken, which lacks it, and was ended later"
+	}
+	return text
+}
+
+// LacksXA reports whether the transaction ends an XA transaction that the server does not know.
+func (e *StoppedError) LacksXA() bool { return e.Number == 1397 }
+
+// Passing reports whether the server ran out of disk, memory or time, or was interrupted, so that another try may succeed.
+func (e *StoppedError) Passing() bool {
+	return slices.Contains([]int{3, 1021, 1030, 1037, 1038, 1041, 1053, 1114, 1205, 1206, 1213, 1317}, e.Number)
+}
+
+// logged is what a transaction of the binary log does.
+type logged struct {
+	gtid      topology.GTIDSet
+	statement string // empty for one of rows alone
+	database  string // the statement's default one
+	tables    []snapshot.TableID
+}
+
+var errFound = errors.New("the transaction is found")
+
+// find reads the history for the first transaction that a server which holds has lacks, and that is such. Its gtid is
+// empty if there is none.
+func (r *replay) find(ctx context.Context, has topology.GTIDSet, such func(logged) bool) (logged, error) {
+	parser := replication.NewBinlogParser()
+	parser.SetRowsEventDecodeFunc(func(*replication.RowsEvent, []byte) error { return nil })
+	var t logged
+	err := r.History.Play(ctx, has, func(e binlog.Event) error {
+		if e.Begins {
+			t = logged{gtid: e.GTID}
+		}
+		switch replication.EventType(e.Raw[4]) {
+		case replication.FORMAT_DESCRIPTION_EVENT, replication.QUERY_EVENT, replication.TABLE_MAP_EVENT, replication.TRANSACTION_PAYLOAD_EVENT:
+			event, err := parser.Parse(e.Raw)
+			if err != nil {
+				return fmt.Errorf("transaction %s: %w", t.gtid, err)
+			}
+			t.add(event)
+		}
+		if e.Ends && !has.Contains(t.gtid) && such(t) {
+			return errFound
+		}
+		return nil
+	})
+	if errors.Is(err, errFound) {
+		return t, nil
+	}
+	return logged{}, err
+}
+
+func (t *logged) add(e *replication.BinlogEvent) {
+	switch event := e.Event.(type) {
+	case *replication.QueryEvent:
+		if query := string(event.Query); t.statement == "" && query != "BEGIN" && query != "COMMIT" {
+			t.statement, t.database = query, string(event.Schema)
+		}
+	case *replication.TableMapEvent:
+		if id := (snapshot.TableID{Database: string(event.Schema), Name: string(event.Table)}); !slices.Contains(t.tables, id) {
+			t.tables = append(t.tables, id)
+		}
+	case *replication.TransactionPayloadEvent:
+		for _, inner := range event.Events {
+			t.add(inner)
+		}
+	}
+}
+
+// secrets finds from where on a statement may hold a password or its hash.
+var secrets = regexp.MustCompile(`(?is)\b(IDENTIFIED(?:\s+WITH\s+\S+)?|SET\s+PASSWORD|OPTIONS)\s.*`)
+
+// shown is the beginning of a statement on one line, without passwords.
+func shown(statement string) string {
+	words := strings.Fields(strings.ToValidUTF8(secrets.ReplaceAllString(statement, "$1 …"), "?"))
+	if line := []rune(strings.Join(words, " ")); len(line) > 300 {
+		return string(line[:300]) + "…"
+	}
+	return strings.Join(words, " ")
+}
+
+// aroundReason is what the server's message has around its reason: the worker and the place in a file that does not
+// exist, and the whole statement.
+var aroundReason = regexp.MustCompile(`(?s)^Worker \d+ failed executing transaction .*?end_log_pos \d+; |\. Query: '.*|; the event's \w+ log .*`)
+
+func stoppedAt(t logged, number int, message string) *StoppedError {
+	message = aroundReason.ReplaceAllString(message, "")
+	if number == 1064 && secrets.MatchString(t.statement) { // a syntax error quotes the statement
+		message = "this version does not know a part of the statement"
+	}
+	return &StoppedError{GTID: t.gtid.String(), Statement: shown(t.statement), Tables: t.tables, Number: number, Message: message}
+}

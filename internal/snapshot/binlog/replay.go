@@ -1,0 +1,25 @@
+package binlog
+
+import (
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Replay says what a Player brings into a server.
+type Replay struct {
+	// From is what the restored snapshot holds.
+	From    topology.GTIDSet
+	History *History
+	// Settings and LeftOut are those of the snapshot's Schema.
+	Settings map[string]string
+	LeftOut  []snapshot.TableID
+	// Progress is called about twice a second and must not block. It may be nil.
+	Progress func(ReplayProgress)
+}
+
+// ReplayProgress says how far a replay has got.
+type ReplayProgress struct {
+	Done, Total int64 // transactions
+	// Waiting says what the replay waits for, if it has not advanced for some seconds.
+	Waiting string
+}

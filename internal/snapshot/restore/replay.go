@@ -1,0 +1,29 @@
+package restore
+
+import (
+	"time"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+)
+
+// replayOf describes the replay of a history on a snapshot, which has that schema. progress may be nil.
+func replayOf(m snapshot.Manifest, schema snapshot.Schema, h *binlog.History, progress func(Progress)) binlog.Replay {
+	r := binlog.Replay{From: m.GTIDs, History: h, Settings: schema.Settings, LeftOut: schema.LeftOut}
+	if progress == nil {
+		return r
+	}
+	var began time.Time
+	var before int64 // executed by an earlier attempt
+	r.Progress = func(now binlog.ReplayProgress) {
+		if began.IsZero() {
+			began, before = time.Now(), now.Done
+		}
+		p := Progress{Phase: PhaseReplay, Replayed: now.Done, Transactions: now.Total, Waiting: now.Waiting}
+		if now.Done > before {
+			p.Left = time.Duration(float64(time.Since(began)) * float64(now.Total-now.Done) / float64(now.Done-before))
+		}
+		progress(p)
+	}
+	return r
+}
