@@ -28,7 +28,7 @@ func stoppedHint(e *changes.StoppedError, where string) string {
 		return "give the server what it lacks, then run the same command again to continue. Or " + before
 	case e.LacksXA():
 		return "restore into an empty server from a snapshot that was taken before XA PREPARE or after XA COMMIT: " +
-			"\"failoverd backup ls\" lists them. Or " + before
+			"without --snapshot such a one is taken if a store has it. Or " + before
 	}
 	return fmt.Sprintf("%s holds what came before: %s. For those, restore a later snapshot into an empty server", where, before)
 }

@@ -11,7 +11,8 @@ import (
 
 var (
 	mayEncrypt = regexp.MustCompile(`(?i)^(?:CREATE|ALTER)\s+(?:TABLE|DATABASE|SCHEMA|TABLESPACE)\b`)
-	encryption = regexp.MustCompile(`(?i)\bENCRYPTION\s*=?\s*['"]Y['"]`)
+	// clauses finds the option, and what may hide one that is none: quoted text, comments and brackets.
+	clauses = regexp.MustCompile(`(?is)\b(ENCRYPTION)\s*=?\s*['"]Y['"]|'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|/\*[^!].*?\*/|[()]|` + "`[^`]*`")
 )
 
 // The layout of a query event (MySQL source documentation, "Query_event"). The status variables follow its fixed part,
@@ -35,8 +36,16 @@ func withoutEncryption(raw []byte) []byte {
 		return nil
 	}
 	plain := bytes.Clone(raw)
-	for _, match := range encryption.FindAllIndex(raw[start:], -1) {
-		plain[start+match[1]-2] = 'N'
+	depth := 0
+	for _, match := range clauses.FindAllSubmatchIndex(raw[start:], -1) {
+		switch first := raw[start+match[0]]; {
+		case first == '(':
+			depth++
+		case first == ')':
+			depth--
+		case match[2] >= 0 && depth == 0:
+			plain[start+match[1]-2] = 'N'
+		}
 	}
 	if bytes.HasSuffix(raw[queryFixed:statusEnd], []byte{defaultTableEncryption, 1}) {
 		plain[statusEnd-1] = 0

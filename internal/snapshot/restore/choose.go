@@ -101,17 +101,26 @@ func Choose(ctx context.Context, repository *snapshot.Repository, w Wanted) (c C
 		return c, fmt.Errorf("%w: snapshot %s is on timeline %d, and no part of timeline %d", binlog.ErrHistory, c.Manifest.ID,
 			c.Manifest.Timeline, c.Timeline.Number)
 	}
-	if w.LeasePurpose != "" {
-		// The lease is optional: without it, a prune can at worst make the restore fail.
-		c.lease, _ = snapshot.Hold(ctx, c.From.Store, repository.Product, c.Manifest.ID, w.LeasePurpose)
+	c.hold(ctx, w.LeasePurpose)
+	if w.SnapshotOnly {
+		return c, nil
 	}
-	if !w.SnapshotOnly {
-		if c.History, err = s.history(ctx, c.Manifest); err != nil {
-			c.Release()
-			c.lease = nil
-		}
+	if c.History, err = s.history(ctx, c.Manifest); err != nil {
+		c.Release()
+		c.lease = nil
+	} else if w.Snapshot == "" {
+		s.beforePrepared(ctx, &c)
 	}
 	return c, err
+}
+
+// hold moves the lease to the chosen snapshot, unless purpose is empty. The lease is optional: without it, a prune can at
+// worst make the restore fail.
+func (c *Choice) hold(ctx context.Context, purpose string) {
+	if purpose != "" {
+		c.Release()
+		c.lease, _ = snapshot.Hold(ctx, c.From.Store, c.Manifest.Product, c.Manifest.ID, purpose)
+	}
 }
 
 // choosing is the state of one call of Choose.

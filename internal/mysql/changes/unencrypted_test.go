@@ -1,0 +1,35 @@
+package changes
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"testing"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+	"github.com/stretchr/testify/assert"
+)
+
+func queryEvent(statement string, status ...byte) []byte {
+	raw := make([]byte, queryFixed)
+	raw[4], raw[queryDatabaseLengthAt], raw[queryStatusLengthAt] = byte(replication.QUERY_EVENT), 1, byte(len(status))
+	raw = append(append(raw, status...), "d\x00"+statement...)
+	return binary.LittleEndian.AppendUint32(raw, crc32.ChecksumIEEE(raw))
+}
+
+func TestStatementsLoseTheirEncryption(t *testing.T) {
+	assert.Equal(t, queryEvent("alter table t encryption 'N'"), withoutEncryption(queryEvent("alter table t encryption 'y'")))
+	assert.Equal(t, queryEvent("CREATE DATABASE a", defaultTableEncryption, 0),
+		withoutEncryption(queryEvent("CREATE DATABASE a", defaultTableEncryption, 1)))
+	for _, statement := range []string{"CREATE TABLE t (id INT)", "CREATE VIEW v AS SELECT * FROM t WHERE encryption = 'Y'",
+		"ALTER TABLE t ADD CHECK (encryption = 'Y')", "CREATE TABLE t (a INT) COMMENT \"ENCRYPTION='Y'\""} {
+		assert.Nil(t, withoutEncryption(queryEvent(statement)), statement)
+	}
+}
+
+func TestNoPasswordIsShownOfAStatement(t *testing.T) {
+	const statement = "ALTER USER 'a'@'%' IDENTIFIED WITH 'plug' AS 'hash'"
+	e := stoppedAt(logged{statement: statement}, 1524, "Worker 1 failed executing transaction 'g' at source log replay.000001, "+
+		"end_log_pos 5; Error 'Plugin 'plug' is not loaded' on query. Default database: ''. Query: '"+statement+"'")
+	assert.Equal(t, "ALTER USER 'a'@'%' IDENTIFIED WITH 'plug' …", e.Statement)
+	assert.Equal(t, "Error 'Plugin 'plug' is not loaded' on query. Default database: ''", e.Message)
+}
