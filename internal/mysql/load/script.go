@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -30,7 +31,7 @@ func (s Script) WriteBegin(to io.Writer) error {
 	w := s.newWriter(to, "Prepares the server")
 	w.expect(noExportSQL, "it holds an unfinished load. Drop what was loaded and the database "+scriptDatabase+"; then restart the server")
 	if want, known := s.Job.Schema.Settings["lower_case_table_names"]; known && !s.Job.Single {
-		w.expect("@@lower_case_table_names = "+settingText(want), "it must be initialized with lower_case_table_names="+want)
+		w.expect("@@lower_case_table_names = "+variables.Setting{Value: want}.SQL(), "it must be initialized with lower_case_table_names="+want)
 	}
 	globals := maps.Clone(scriptGlobals)
 	if s.Job.Single {
@@ -42,7 +43,9 @@ func (s Script) WriteBegin(to io.Writer) error {
 		w.expect("NOT EXISTS ("+linksSQL+") AND ("+followersSQL+") = 0", "it is a replica or has one; this load is not replicated")
 		w.expect(fmt.Sprintf(lacksGTIDsSQL, sqltext.String(s.Job.GTIDs.Union(s.Replayed).String())),
 			"its gtid_executed has transactions of this export. RESET BINARY LOGS AND GTIDS clears it")
-		maps.Copy(globals, whileFilling)
+		for _, v := range variables.During(variables.Load, s.Job.Schema.Settings) {
+			globals[v.Name] = v.SQL()
+		}
 		delete(globals, "local_infile")
 	}
 	if !s.Replayed.Empty() {
@@ -65,7 +68,7 @@ func (s Script) WriteBegin(to io.Writer) error {
 		w.statement(fmt.Sprintf(setGlobalSQL, "partial_revokes", "ON"))
 	}
 	if slices.ContainsFunc(s.Job.Schema.Tables, func(t snapshot.Table) bool { return strings.Contains(t.Create, "FULLTEXT KEY") }) {
-		w.compareSettings(keySettings)
+		w.compareSettings(variables.Names(func(v variables.Variable) bool { return v.Concerns == "FULLTEXT KEY" }))
 	}
 	return w.Flush()
 }
@@ -80,10 +83,8 @@ func (s Script) WriteSnapshot(to io.Writer, rowsOf func(snapshot.TableID) restor
 			w.attempt("", "SET "+name+" = "+sessionSettings[name]) // a version may lack the variable
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(computedBy)) {
-		if value, known := s.Job.Schema.Settings[name]; known {
-			w.statement("SET " + name + " = " + settingText(value))
-		}
+	for _, v := range variables.During(variables.Session, s.Job.Schema.Settings) {
+		w.attempt("", "SET "+v.Name+" = "+v.SQL())
 	}
 	w.parts()
 	w.zones()
@@ -123,7 +124,7 @@ func (s Script) WriteEnd(to io.Writer) error {
 	w.statement(runLaterSQL)
 	w.statement("DROP DATABASE " + scriptDatabase)
 	if !s.Job.Single {
-		w.compareSettings(reliedOn)
+		w.compareSettings(variables.Names(func(v variables.Variable) bool { return v.Keep&variables.Persisted != 0 }))
 	}
 	return w.Flush()
 }

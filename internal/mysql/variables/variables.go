@@ -203,6 +203,16 @@ func Kept(way Keep, source map[string]string) (all []Setting) {
 	return all
 }
 
+// Names returns the names of such variables.
+func Names(such func(Variable) bool) (names []string) {
+	for _, v := range All {
+		if such(v) {
+			names = append(names, v.Name)
+		}
+	}
+	return names
+}
+
 // SQLMode adds to a session's mode those of the source's that change what an expression computes, or let it be computed.
 func SQLMode(mode string, source map[string]string) string {
 	for _, flag := range []string{"NO_UNSIGNED_SUBTRACTION", "TIME_TRUNCATE_FRACTIONAL"} {
