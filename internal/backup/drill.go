@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,7 +35,8 @@ func (s *Service) drillDue(now time.Time) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.survey.Newest == nil {
+	starting := s.config.Ship && !slices.ContainsFunc(s.config.Stores, func(store string) bool { return s.ships[store].known })
+	if s.survey.Newest == nil || starting || s.shortfallLocked() != "" { // a snapshot that closes a gap goes first
 		return false
 	}
 	return s.survey.Drill == nil || s.survey.Drill.At.Before(Slot(s.config.Product+"/drill", s.config.DrillEvery, now))

@@ -243,7 +243,7 @@ func (s *Service) shipped(store string, now Shipped) {
 	forked := t.Number != ship.Timeline.Number && store == s.config.Stores[0] && s.survey.Newest != nil && s.survey.Newest.Timeline != t.Number
 	_, gap := recoveryPoint(s.survey.Bases[store], now)
 	noted, err, since, isNew := ship.noted, ship.err, ship.since, gap != "" && gap != ship.gap
-	*ship = shipping{Shipped: now, gap: gap}
+	*ship = shipping{Shipped: now, known: true, gap: gap}
 	s.mu.Unlock()
 	if forked && t.Why != "" {
 		s.note(wire.Event{What: "ship", Outcome: "done", Why: fmt.Sprintf("timeline %d of the backups begins: %s", t.Number, t.Why)})
@@ -268,7 +268,7 @@ func (s *Service) shipFailed(store string, err error) {
 		ship.since = now
 	}
 	first := ship.err == ""
-	ship.err = err.Error()
+	ship.err, ship.known = err.Error(), true
 	tell := !ship.noted && now.Sub(ship.since) >= shipTimeout
 	ship.noted = ship.noted || tell
 	s.mu.Unlock()

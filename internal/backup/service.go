@@ -135,6 +135,7 @@ type Survey struct {
 // shipping is the state of binary log shipping to one store.
 type shipping struct {
 	Shipped
+	known bool   // the shipper has reported, or failed
 	gap   string // that the history has
 	err   string
 	since time.Time // since when it fails

@@ -506,6 +506,20 @@ func TestAGapStartsASnapshotAndHoldsTheRecoveryPointUntilThen(t *testing.T) {
 	})
 }
 
+func TestADrillWaitsForTheSnapshotThatClosesAGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		work, _ := running(t, func(c *ServiceConfig) {
+			c.DrillEvery = time.Hour
+			c.Work.(*fakeWork).before = &snapshot.Manifest{ID: "old"}
+			c.Work.(*fakeWork).run = binlog.Run{Needs: topology.GTIDSpan("aaaaaaaa-0000-0000-0000-000000000001", 1, 3), Gap: "purged"}
+		})
+		time.Sleep(55 * time.Second)
+		assert.Zero(t, work.look().drills)
+		time.Sleep(time.Minute)
+		assert.Equal(t, 1, work.look().drills)
+	})
+}
+
 func TestNewWatchersStartASnapshotAndTellTheirOwnPromotions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, func(c *ServiceConfig) { c.Every = 24 * time.Hour })
