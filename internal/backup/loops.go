@@ -94,7 +94,7 @@ func (s *Service) takeOne(ctx context.Context, order uint64) {
 	defer cancel(nil)
 	task := s.task()
 	s.set(func() { s.began, s.taking, s.progress, s.cancel = time.Now(), task.Epoch, snapshot.Progress{}, cancel })
-	s.config.Logger.Info("snapshot begun", "product", s.config.Product, "epoch", task.Epoch, "full", task.Full)
+	s.config.Logger.Info("snapshot begun", "product", s.config.Product, "full", task.Full)
 	m, err := s.config.Work.Take(ctx, task, func(p snapshot.Progress) { s.set(func() { s.progress = p }) })
 	s.set(func() { s.began, s.cancel = time.Time{}, nil })
 	var gaveWay yielded
