@@ -70,6 +70,10 @@ func (c *cli) printBackupProblems(p api.Product) {
 	case stale(copies):
 		say("the newest is %s old, one is due every %s", console.Age(copies.Newest.AgeMs), console.Age(copies.EveryMs))
 	}
+	if n := copies.Newest; n != nil && n.StallMs > longStallMs {
+		say("%s held up replication and log shipping for %s; \"failoverd backup show %s %s\" says why", n.ID, console.Took(n.StallMs),
+			p.Name, n.ID)
+	}
 	if n := copies.Newest; n != nil && n.Diverged {
 		say("%s holds transactions that the chain does not", n.ID)
 	}
@@ -89,3 +93,6 @@ func (c *cli) printBackupProblems(p api.Product) {
 		say("the drill %s ago FAILED: %s", console.Age(d.AgeMs), d.Why)
 	}
 }
+
+// longStallMs is more than a snapshot holds up the applier before it gives way.
+const longStallMs = 6000

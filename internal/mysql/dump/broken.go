@@ -16,21 +16,18 @@ var brokenTable = []uint16{1814, 1812, 1194, 1195, 1034, 1712}
 // leaveOutBroken returns the tables that can be read, and a warning for each other: one
 // of them must not keep the rest from being copied.
 func leaveOutBroken(ctx context.Context, s *session, tables []snapshot.Table) (whole []snapshot.Table, warnings []string, err error) {
-	for some := range slices.Chunk(tables, perLock) {
-		if try(ctx, s, some) == nil {
-			whole = append(whole, some...)
-			continue
-		}
-		for _, t := range some {
-			err := try(ctx, s, []snapshot.Table{t})
-			switch {
-			case err == nil:
-				whole = append(whole, t)
-			case slices.Contains(brokenTable, number(err)):
-				warnings = append(warnings, fmt.Sprintf("table %s cannot be read and is left out: %s", t.ID(), err))
-			default:
-				return nil, nil, fmt.Errorf("read %s: %w", t.ID(), err)
-			}
+	if try(ctx, s, tables) == nil {
+		return tables, nil, nil
+	}
+	for _, t := range tables {
+		err := try(ctx, s, []snapshot.Table{t})
+		switch {
+		case err == nil:
+			whole = append(whole, t)
+		case slices.Contains(brokenTable, number(err)):
+			warnings = append(warnings, fmt.Sprintf("table %s cannot be read and is left out: %s", t.ID(), err))
+		default:
+			return nil, nil, lockFailed("read "+t.ID().String(), err)
 		}
 	}
 	return whole, warnings, nil

@@ -31,12 +31,7 @@ type tableLocks struct {
 	tables        map[snapshot.TableID]snapshot.Table
 }
 
-// lock takes the first locks.
-func (l *tableLocks) lock(ctx context.Context, tables []snapshot.Table) error {
-	l.note(tables)
-	return l.take(ctx, l.holder, tables)
-}
-
+// note records which tables the holder locks.
 func (l *tableLocks) note(tables []snapshot.Table) {
 	l.tables = make(map[snapshot.TableID]snapshot.Table, len(tables))
 	for _, t := range tables {
@@ -77,11 +72,38 @@ func (l *tableLocks) keepOnly(ctx context.Context, keep func(snapshot.Table) boo
 	return nil
 }
 
+// openTables locks the definitions of tables, and returns those that can be read, each with its CREATE TABLE. It does all that
+// for some tables before it goes on to the next: a server with more tables than table_definition_cache loads each only once.
+func (p *point) openTables(ctx context.Context, tables []snapshot.Table) (readable []snapshot.Table, err error) {
+	p.definitionLocks.note(tables)
+	s := p.definitionLocks.holder
+	for some := range slices.Chunk(tables, perLock) {
+		if err := lockDefinitions(ctx, s, some); err != nil {
+			return nil, err
+		}
+		whole, broken, err := leaveOutBroken(ctx, s, some)
+		if err != nil {
+			return nil, err
+		}
+		p.about.Warnings = append(p.about.Warnings, broken...)
+		for _, t := range whole {
+			create, err := s.row(ctx, fmt.Sprintf(createTableSQL, name(t.ID())))
+			if err != nil {
+				return nil, fmt.Errorf("table %s: %w", t.ID(), err)
+			}
+			t.Create = create[1]
+			readable = append(readable, t)
+		}
+	}
+	return readable, nil
+}
+
 // lockUnversioned locks the rows of the tables that need it. It is called while no definition can change.
 func (p *point) lockUnversioned(ctx context.Context, tables []snapshot.Table) error {
 	bounded, cancel := context.WithTimeoutCause(ctx, lockFor, fmt.Errorf("lock tables that are not InnoDB: %w", errBlocked))
 	defer cancel()
-	if err := p.rowLocks.lock(bounded, tables); err != nil {
+	p.rowLocks.note(tables)
+	if err := lockRows(bounded, p.rowLocks.holder, tables); err != nil {
 		return errors.Join(err, endSession(ctx, p.cfg, p.rowLocks.holder))
 	}
 	return nil

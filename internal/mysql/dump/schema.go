@@ -23,7 +23,8 @@ func (p *point) readSchema(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := p.definitionLocks.lock(ctx, tables); err != nil {
+	whole, err := p.openTables(ctx, tables)
+	if err != nil {
 		return err
 	}
 	if p.schema.Settings, err = readSettings(ctx, s); err != nil {
@@ -54,11 +55,6 @@ func (p *point) readSchema(ctx context.Context) error {
 		return err
 	}
 	p.about.Warnings = append(p.about.Warnings, own...)
-	whole, broken, err := leaveOutBroken(ctx, p.definitionLocks.holder, tables)
-	if err != nil {
-		return err
-	}
-	p.about.Warnings = append(p.about.Warnings, broken...)
 	p.schema.Tables, p.schema.LeftOut = whole, append(ownTables, lacking(tables, whole)...)
 	return describeTables(ctx, p.definitionLocks.holder, whole)
 }
@@ -195,11 +191,6 @@ func describeTables(ctx context.Context, s *session, tables []snapshot.Table) er
 	}
 	for i := range tables {
 		t := &tables[i]
-		create, err := s.row(ctx, fmt.Sprintf(createTableSQL, name(t.ID())))
-		if err != nil {
-			return fmt.Errorf("table %s: %w", t.ID(), err)
-		}
-		t.Create = create[1]
 		t.Proof = snapshot.Fingerprint(append(said[i], t.Create)...)
 		t.KeyName, t.Key = chooseKey(t.Create, keys[i])
 		t.AutoIncrement = autoIncrementOf(t.Create)
