@@ -28,11 +28,15 @@ The account for --into needs root's privileges: GRANT ALL ON *.* and GRANT PROXY
 both WITH GRANT OPTION, so that it can create every account of the snapshot.
 
 After an interruption or a failure, run the same command again: it resumes with the same
-snapshot. With --table only these tables are restored, and the server may hold others.`,
+snapshot.
+
+` + partHelp,
 		Example: `  failoverd backup restore shop --new /var/lib/mysql-restored
   failoverd backup restore shop --into 10.0.0.21:3306 --user root --password-file pw
   failoverd backup restore shop --new /srv/pitr --to-time 2026-11-28T19:04:59Z
-  failoverd backup restore shop --into 10.0.0.50:3306 --snapshot 20261128T190000Z --table shop.orders
+  failoverd backup restore shop --into 10.0.0.11:3306 --table shop.orders --to-time 14:02:59 --replace
+  failoverd backup restore shop --into 10.0.0.11:3306 --database shop --to-time 14:02:59 --as shop_before
+  failoverd backup restore shop --new /srv/staging --without-accounts --without-events
   failoverd backup restore shop --new /srv/shop --store s3://example-backups/shop?region=eu-central-1`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -46,19 +50,22 @@ snapshot. With --table only these tables are restored, and the server may hold o
 	formatFlag(cmd, &r.output)
 	r.from.flags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&r.into, "into", "", "the empty server to restore into, `host:port`")
+	f.StringVar(&r.into, "into", "", "the server to restore into, `host:port`; an empty one, except for a part")
 	f.StringVar(&r.dir, "new", "", "the `directory` of a new server")
 	f.StringVar(&r.id, "snapshot", "",
 		"this snapshot, given by its `name` or the beginning of it, without later changes unless --to-time or --to-gtid asks for them")
 	f.StringVar(&r.toTime, "to-time", "",
 		"stop before changes that were committed after this `time`, such as 2026-11-28T19:04:59Z or 19:04:59 (UTC, today)")
 	f.StringVar(&r.toGTID, "to-gtid", "", "stop once it holds this GTID `set`")
-	f.StringSliceVar(&r.tables, "table", nil, "only this table, `database.table`; can be repeated")
 	f.StringVar(&r.before, "before", "", "stop before the transaction with this `GTID`")
 	f.Uint64Var(&r.timeline, "timeline", 0, "follow the timeline with this `number`, not the current one; \"backup ls\" lists them")
+	r.part.flags(cmd)
+	f.BoolVar(&r.without.Accounts, "without-accounts", false, "leave out accounts and their privileges, as for a staging server")
+	f.BoolVar(&r.without.Events, "without-events", false, "leave out scheduled events")
 	f.BoolVar(&r.diverged, "include-diverged", false, "also transactions that did not survive a promotion")
 	r.accountFlags(cmd)
-	f.StringVar(&r.mysqld, "mysqld", "", "the `program` for --new (the configuration's, else FAILOVERD_MYSQLD, else the one on PATH)")
+	f.StringVar(&r.mysqld, "mysqld", "",
+		"the `program` for --new and a temporary server (the configuration's, else FAILOVERD_MYSQLD, else the one on PATH)")
 	cmd.MarkFlagsMutuallyExclusive("into", "new")
 	cmd.MarkFlagsOneRequired("into", "new")
 	cmd.MarkFlagsMutuallyExclusive("to-time", "to-gtid", "before")
@@ -75,6 +82,9 @@ func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags)
 	}
 	if cfg != nil && r.mysqld == "" {
 		r.mysqld = cfg.Drill.Mysqld
+	}
+	if cfg != nil && r.part.tempDir == "" {
+		r.part.tempDir = cfg.Drill.Dir
 	}
 	wanted := r.wanted()
 	wanted.LeasePurpose, wanted.Unfinished = "restore", func(ctx context.Context) (string, error) {
@@ -94,9 +104,19 @@ func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags)
 	}
 	if r.output == asTable {
 		c.sayPlan(choice)
+		if !r.part.Empty() && choice.History == nil {
+			c.say("  note: ", "changes after the snapshot are not restored; --to-time or --before GTID restores them up to a point")
+		}
 	}
 	done.Server = r.into + r.dir
-	if done.Result, err = c.runRestore(ctx, choice, r); err != nil {
+	switch done.Result, err = c.runRestore(ctx, choice, r); {
+	case errors.Is(err, restore.ErrIncomplete):
+		done.Ms = time.Since(began).Milliseconds()
+		return done, errors.Join(c.printRestored(done, choice.History, r), &exitError{code: exitFailed, message: err.Error(),
+			hint: "each note has the reason, and the SQL that makes what is missing"})
+	case err != nil && !r.part.Empty():
+		return done, explainPartError(ctx, err, product, r)
+	case err != nil:
 		return done, explainRestoreError(ctx, err, r, done)
 	}
 	done.Ms = time.Since(began).Milliseconds()

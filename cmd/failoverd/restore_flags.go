@@ -12,7 +12,6 @@ import (
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -23,12 +22,12 @@ type restoreFlags struct {
 	id, toTime, toGTID string
 	into, dir, mysqld  string
 	user, password, ca string
-	tables             []string
+	part               partFlags
+	without            restore.Without
 	workers            int
 	diverged           bool
 	until              time.Time
 	gtids              topology.GTIDSet
-	only               []snapshot.TableID
 	before             string
 	stop               topology.GTIDSet // of before
 	timeline           uint64
@@ -73,17 +72,7 @@ func (r *restoreFlags) parse() (err error) {
 			return fmt.Errorf("--before %q is not one GTID, as \"failoverd backup log\" prints it", r.before)
 		}
 	}
-	for _, text := range r.tables {
-		database, name, ok := strings.Cut(text, ".")
-		if !ok || database == "" || name == "" {
-			return fmt.Errorf("--table %q is not database.table", text)
-		}
-		r.only = append(r.only, snapshot.TableID{Database: database, Name: name})
-	}
-	if len(r.only) > 0 && (r.toTime != "" || r.toGTID != "" || r.before != "") {
-		return errors.New("--table cannot be used with --to-time or --to-gtid: single tables are restored as a snapshot has them")
-	}
-	return nil
+	return r.part.parse()
 }
 
 // moment reads a time: RFC 3339, or a time of the present day in UTC. A date without a time zone is refused.
@@ -109,7 +98,7 @@ func moment(text string, now time.Time) (time.Time, error) {
 // wanted returns the snapshot and the point in time that the flags ask for.
 func (r restoreFlags) wanted() restore.Wanted {
 	return restore.Wanted{Snapshot: r.id, ToTime: r.until, ToGTIDs: r.gtids, Before: r.stop, Timeline: r.timeline, IncludeDiverged: r.diverged,
-		SnapshotOnly: len(r.only) > 0 || r.id != "" && r.toTime == "" && r.toGTID == "" && r.before == ""}
+		SnapshotOnly: (!r.part.Empty() || r.id != "") && r.toTime == "" && r.toGTID == "" && r.before == ""}
 }
 
 // intoConfig is the server of --into, and the account for it.

@@ -70,7 +70,12 @@ func (c *cli) printRestored(done restoreOutput, h *binlog.History, r restoreFlag
 	}
 	c.println()
 	switch {
-	case len(r.only) > 0 || r.member:
+	case r.member || !r.part.Empty() && r.dir == "":
+	case r.dir != "" && (!r.part.Empty() || r.without != restore.Without{}):
+		c.printf("start it with: mysqld --defaults-file=%s/my.cnf\n", r.dir)
+		c.say("", "It boots read-only; SET GLOBAL read_only = OFF makes it writable. It is not a whole copy, so keep it out of the chain.")
+	case r.without != restore.Without{}:
+		c.sayf("", "%s is read-only; SET GLOBAL read_only = OFF makes it writable. It is not a whole copy, so keep it out of the chain", r.into)
 	case r.dir != "": // not wrapped, for it is to be copied
 		c.printf("start it with: mysqld --defaults-file=%s/my.cnf\n", r.dir)
 		c.say("", "It boots read-only. \"failoverd apply\" takes it into an inventory, as the master of a new chain or as a replica "+

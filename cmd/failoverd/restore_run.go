@@ -12,6 +12,9 @@ import (
 
 // unfinished returns the snapshot of an interrupted restore in the server of --into or --new, or "".
 func (c *cli) unfinished(ctx context.Context, r restoreFlags) (id string, err error) {
+	if !r.part.Empty() { // a part starts over
+		return "", nil
+	}
 	if r.dir != "" {
 		return scratch.Unfinished(r.dir)
 	}
@@ -32,13 +35,16 @@ func (c *cli) runRestore(ctx context.Context, choice restore.Choice, r restoreFl
 			c.say("  note: ", n.Text)
 		}
 	}
-	options := restore.Options{Workers: r.workers, Tables: r.only, Progress: func(p restore.Progress) {
+	options := restore.Options{Workers: r.workers, Without: r.without, Progress: func(p restore.Progress) {
 		if p.Phase == restore.PhaseReplay {
 			line.show(replayText(p))
 			return
 		}
 		line.show(restoreText(p))
 	}}
+	if !r.part.Empty() {
+		return c.restorePart(ctx, choice, r, options, warn)
+	}
 	if r.dir != "" {
 		if err := c.announceNewServer(r); err != nil {
 			return result, err
@@ -49,7 +55,7 @@ func (c *cli) runRestore(ctx context.Context, choice restore.Choice, r restoreFl
 	if err != nil {
 		return result, err
 	}
-	return choice.Restore(ctx, dump.RestoreServer(cfg, load.Options{Workers: r.workers, Tell: warn}), options)
+	return dump.RestoreInto(ctx, cfg, load.Options{Workers: r.workers, Tell: warn}, choice, options)
 }
 
 // announceNewServer prints whether the server of --new is created, or an unfinished one is resumed.

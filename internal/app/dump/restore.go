@@ -46,6 +46,9 @@ func (n NewServer) Restore(ctx context.Context, choice restore.Choice, o restore
 		return result, err
 	}
 	result, err = choice.Restore(ctx, RestoreServer(server.Config(), load.Options{Workers: o.Workers, Settle: true, Tell: n.Warn}), o)
+	if err == nil && o.Without.Accounts {
+		err = makeUsable(ctx, server.Config(), n.Dir, &result.Report)
+	}
 	if err == nil {
 		err = server.Forget(ctx) // drops the restore's own account, so notes about it are obsolete
 		result.Report.Notes = slices.DeleteFunc(result.Report.Notes, func(n snapshot.Note) bool { return n.Of == "account "+server.Own() })

@@ -197,7 +197,7 @@ func (s *source) feed(ctx context.Context, stream *stream, has topology.GTIDSet)
 	if err := add(artificialRotate()); err != nil {
 		return nil // the source is closed
 	}
-	skip := false
+	skip, omitting := false, omitter{omit: s.history.Omit}
 	var format, told []byte
 	err := s.history.Play(ctx, has, func(e binlog.Event) error {
 		if e.Format { // a replica takes one within a transaction for a source that crashed
@@ -216,7 +216,7 @@ func (s *source) feed(ctx context.Context, stream *stream, has topology.GTIDSet)
 		if skip {
 			return nil
 		}
-		if err := add(e.Raw); err != nil {
+		if err := omitting.send(e, add); err != nil {
 			return errClosed
 		}
 		return nil

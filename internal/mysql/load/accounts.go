@@ -265,6 +265,9 @@ func (s *Server) grantOnNothing(ctx context.Context, cn *sql.Conn, statement str
 // others notes the accounts that the server has and the snapshot does not. On a server that was made for the restore,
 // the caller removes its own account.
 func (s *Server) others(ctx context.Context, cn *sql.Conn) error {
+	if s.job.WithoutAccounts {
+		return nil
+	}
 	var user, host string
 	return conn.EachRow(ctx, cn, accountsSQL, []any{&user, &host}, func() {
 		name := user + "@" + host

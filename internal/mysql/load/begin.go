@@ -34,7 +34,7 @@ func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 		if err := s.openFor(ctx, cn, resumed); err != nil {
 			return err
 		}
-		if !s.sealed && !s.job.Single {
+		if !s.sealed {
 			if err := errors.Join(s.makeParts(ctx, cn), s.makeZones(ctx, cn)); err != nil {
 				return err
 			}
@@ -62,48 +62,33 @@ func (s *Server) check(ctx context.Context, cn *sql.Conn) (resumed bool, err err
 		return false, fmt.Errorf("its UUID is %s, not %s: it is another server than was meant, or has another data directory by now",
 			uuid, s.opts.UUID)
 	}
-	version, err := one[string](ctx, cn, versionSQL)
-	if err != nil {
-		return false, err
-	}
-	if err := versionFits(version, s.job.Version); err != nil {
-		return false, err
-	}
-	if s.misreads, err = one[bool](ctx, cn, misreadsSQL); err != nil {
+	if err := s.checkKind(ctx, cn); err != nil {
 		return false, err
 	}
 	if resumed, err = s.isResumed(ctx, cn); err != nil {
 		return false, err
 	}
-	if want, known := s.job.Schema.Settings["lower_case_table_names"]; known {
-		if have, err := global(ctx, cn, "lower_case_table_names"); err != nil {
-			return false, err
-		} else if have != want {
-			return false, fmt.Errorf("lower_case_table_names is %s, the snapshot's is %s, and it can only be set when a server is initialized",
-				have, want)
-		}
-	}
-	if s.job.Single {
-		return resumed, s.checkSingle(ctx, cn, resumed)
-	}
 	return resumed, s.checkWhole(ctx, cn, resumed)
 }
 
-// checkSingle refuses a server that has one of the tables, or takes no writes.
-func (s *Server) checkSingle(ctx context.Context, cn *sql.Conn, resumed bool) error {
-	if closed, err := global(ctx, cn, "super_read_only"); err != nil {
+// checkKind refuses a server that cannot hold the job's definitions, and finds out how it reads rows.
+func (s *Server) checkKind(ctx context.Context, cn *sql.Conn) error {
+	version, err := one[string](ctx, cn, versionSQL)
+	if err != nil {
 		return err
-	} else if closed == "ON" {
-		return errors.New("it is read-only (super_read_only): restore single tables into the master, and its replicas receive them")
 	}
-	if resumed {
-		return nil
+	if err := versionFits(version, s.job.Version); err != nil {
+		return err
 	}
-	for _, t := range s.job.Schema.Tables {
-		if there, err := one[int](ctx, cn, tableThereSQL, t.Database, t.Name); err != nil {
+	if s.misreads, err = one[bool](ctx, cn, misreadsSQL); err != nil {
+		return err
+	}
+	if want, known := s.job.Schema.Settings["lower_case_table_names"]; known {
+		if have, err := global(ctx, cn, "lower_case_table_names"); err != nil {
 			return err
-		} else if there > 0 {
-			return fmt.Errorf("it has a table %s already: rename it, or restore into another server", t.ID())
+		} else if have != want {
+			return fmt.Errorf("lower_case_table_names is %s, the snapshot's is %s, and it can only be set when a server is initialized",
+				have, want)
 		}
 	}
 	return nil
@@ -198,7 +183,7 @@ func Unfinished(ctx context.Context, cfg mysql.Config) (id string, err error) {
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return "", fmt.Errorf("server %s: %w", cfg.Addr, err)
 	}
-	id, _, _ = strings.Cut(id, " ") // single tables are named after it
+	id, _, _ = strings.Cut(id, " ") // what is left out follows it
 	return id, nil
 }
 

@@ -38,10 +38,8 @@ func (s *Server) complete(ctx context.Context, cn *sql.Conn) error {
 			return err
 		}
 	}
-	if !s.job.Single {
-		if err := s.useStopwords(ctx, cn); err != nil {
-			return err
-		}
+	if err := s.useStopwords(ctx, cn); err != nil {
+		return err
 	}
 	for _, t := range s.job.Schema.Tables {
 		notes, err := constrain(ctx, cn, t)
@@ -56,9 +54,6 @@ func (s *Server) complete(ctx context.Context, cn *sql.Conn) error {
 		}
 	}
 	s.notes = append(s.notes, s.zoneNotes()...)
-	if s.job.Single {
-		return nil
-	}
 	if err := s.createAccounts(ctx, cn); err != nil {
 		return err
 	}
@@ -90,27 +85,23 @@ func (s *Server) complete(ctx context.Context, cn *sql.Conn) error {
 
 // seal says which transactions the server has, puts its settings back, and closes it.
 func (s *Server) seal(ctx context.Context, cn *sql.Conn) error {
-	if !s.job.Single {
-		err := exec(ctx, cn, resetSQL)
-		if conn.ErrorNumber(err) == errSyntax {
-			err = exec(ctx, cn, resetOldSQL)
-		}
-		if err != nil {
+	err := exec(ctx, cn, resetSQL)
+	if conn.ErrorNumber(err) == errSyntax {
+		err = exec(ctx, cn, resetOldSQL)
+	}
+	if err != nil {
+		return err
+	}
+	if !s.job.GTIDs.Empty() {
+		if err := execf(ctx, cn, purgedSQL, s.job.GTIDs); err != nil {
 			return err
-		}
-		if !s.job.GTIDs.Empty() {
-			if err := execf(ctx, cn, purgedSQL, s.job.GTIDs); err != nil {
-				return err
-			}
 		}
 	}
 	if err := s.putBack(ctx, cn); err != nil {
 		return err
 	}
-	if !s.job.Single {
-		if err := s.settle(ctx, cn); err != nil {
-			return err
-		}
+	if err := s.settle(ctx, cn); err != nil {
+		return err
 	}
 	last := dropStateSQL
 	if s.opts.Keep {

@@ -18,10 +18,7 @@ func (s *Server) openFor(ctx context.Context, cn *sql.Conn, resumed bool) error 
 	}
 	wanted := variables.During(variables.Load, s.job.Schema.Settings)
 	changed := variables.During(variables.Load|variables.Replay|variables.Haste, s.job.Schema.Settings)
-	if s.job.Single {
-		wanted = []variables.Setting{{Name: "local_infile", Value: "ON"}}
-		changed = wanted
-	} else if err := s.letIn(ctx, cn); err != nil {
+	if err := s.letIn(ctx, cn); err != nil {
 		return err
 	}
 	if !resumed {

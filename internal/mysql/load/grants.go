@@ -41,13 +41,13 @@ func splitGrant(statement string) []string {
 	return out
 }
 
-// splitList cuts at commas that are in no name and no brackets.
+// splitList cuts at commas that are in no name, no string and no brackets.
 func splitList(list string) []string {
 	var out []string
 	start, depth := 0, 0
 	for i := 0; i < len(list); i++ {
 		switch list[i] {
-		case '`':
+		case '`', '\'':
 			i = max(i, quotedEnd(list, i)-1)
 		case '(':
 			depth++

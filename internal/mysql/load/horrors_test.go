@@ -90,6 +90,7 @@ func TestHorrorsSurvive(t *testing.T) {
 	for i := range want {
 		require.Equal(t, want[i], have[i], "line %d of mysqldump", i)
 	}
+	horrorsSurviveInUse(t, target, store, codec, before, wanted)
 }
 
 func checksum(t *testing.T, s *testenv.Server, table string) (sum *string) {

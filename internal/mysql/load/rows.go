@@ -168,12 +168,12 @@ func (s *Server) infileAlike(ctx context.Context, cn *sql.Conn, replace, table s
 	rows restore.Rows) error {
 	f := newFeed(t, rows)
 	f.text.withOdds, f.text.misreads = odds.numbers > 0, s.misreads
-	name := fmt.Sprintf("failoverd-%d", feeds.Add(1))
-	driver.RegisterReaderHandler(name, f.reader)
-	defer driver.DeregisterReaderHandler(name)
 	fields, set := fieldList(t, odds)
-	result, err := cn.ExecContext(ctx, fmt.Sprintf(loadSQL, name, replace, table, fields, set))
-	given := f.stop()
+	put := loadLines
+	if s.job.Single {
+		put = insertLines
+	}
+	result, given, err := put(ctx, cn, replace, table, fields, set, f)
 	if err != nil {
 		return fmt.Errorf("LOAD DATA: %w", err)
 	}
@@ -192,6 +192,15 @@ func (s *Server) infileAlike(ctx context.Context, cn *sql.Conn, replace, table s
 		return fmt.Errorf("the server took %d of %d rows: %s", taken, given, strings.Join(warningTexts(warnings), "; "))
 	}
 	return nil
+}
+
+// loadLines sends the text of a feed with LOAD DATA, and returns how many rows it had.
+func loadLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set string, f *feed) (sql.Result, int64, error) {
+	name := fmt.Sprintf("failoverd-%d", feeds.Add(1))
+	driver.RegisterReaderHandler(name, f.reader)
+	defer driver.DeregisterReaderHandler(name)
+	result, err := cn.ExecContext(ctx, fmt.Sprintf(loadSQL, name, replace, table, fields, set))
+	return result, f.stop(), err
 }
 
 // fieldList names the columns, and gives those that are not taken from the text as

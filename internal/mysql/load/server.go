@@ -112,7 +112,7 @@ func (s *Server) connect(ctx context.Context) error {
 	}
 	settings := conn.SessionSettings()
 	for _, name := range known {
-		if value, set := sessionSettings[name]; set && !(s.job.Single && name == "sql_log_bin") {
+		if value, set := sessionSettings[name]; set && !(s.job.Single && (name == "sql_log_bin" || name == "unique_checks")) {
 			settings[name] = value
 		}
 	}

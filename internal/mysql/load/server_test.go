@@ -342,29 +342,3 @@ func TestWhatAServerWouldChangeIsAnError(t *testing.T) {
 	_, err = h.restore(t, newTarget(t, target, Options{}))
 	require.ErrorContains(t, err, "Duplicate entry")
 }
-
-func TestSingleTablesJoinOthers(t *testing.T) {
-	_, target := servers(t)
-	h := many(t)
-	do(t, target, "SET GLOBAL super_read_only = OFF", "CREATE DATABASE d", "CREATE TABLE d.other (i INT PRIMARY KEY)",
-		"RESET BINARY LOGS AND GTIDS")
-	request := restore.LoadRequest{
-		Store: h.store, Codec: h.codec, Manifest: h.manifest, Target: newTarget(t, target, Options{Workers: 2}), Workers: 2,
-		Tables: []snapshot.TableID{{Database: "d", Name: "many"}},
-	}
-	_, err := restore.LoadSnapshot(t.Context(), request)
-	require.NoError(t, err)
-	assert.Equal(t, []string{"29999"}, words(t, target, "SELECT COUNT(*) FROM d.many"))
-	assert.Equal(t, []string{"0"}, words(t, target, "SELECT @@GLOBAL.super_read_only"))
-	executed := words(t, target, "SELECT @@GLOBAL.gtid_executed")[0]
-	assert.NotContains(t, executed, "11111111")
-	assert.NotEmpty(t, executed, "its replicas get the table too")
-	assert.Equal(t, []string{"d"}, words(t, target, databasesSQL))
-
-	request.Target = newTarget(t, target, Options{})
-	_, err = restore.LoadSnapshot(t.Context(), request)
-	require.ErrorContains(t, err, "it has a table d.many already")
-	request.Tables[0].Name = "nothing"
-	_, err = restore.LoadSnapshot(t.Context(), request)
-	require.ErrorContains(t, err, "it holds no table d.nothing")
-}

@@ -50,6 +50,8 @@ type History struct {
 	Last time.Time
 	// Until is the time up to which it lacks nothing, zero if that is not known. It is set for a history that goes to the end.
 	Until time.Time
+	// Omit is what a Player leaves out of them.
+	Omit Omit
 	// LeftOut are transactions that did not survive a promotion.
 	LeftOut topology.GTIDSet
 	// Abandoned is an ancestor that had gone on beyond the fork at ToTime, while the lineage had not yet; 0 if there is none.

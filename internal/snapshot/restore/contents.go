@@ -25,7 +25,7 @@ type DeltaRows struct{ Deletes, Upserts Rows }
 
 // Contents reads the definitions of the chosen snapshot, and where its rows are.
 func (c Choice) Contents(ctx context.Context) (Contents, error) {
-	stored, err := readMetadata(ctx, c.From.Store, c.codec, c.Manifest, nil)
+	stored, err := readMetadata(ctx, c.From.Store, c.codec, c.Manifest)
 	return Contents{Job: stored.job, choice: c, stored: stored}, err
 }
 

@@ -144,7 +144,7 @@ func (d *drill) timed(name string, do func() error) error {
 
 // run goes through the phases of a drill: start a server, restore, verify, replay, and test replication.
 func (d *drill) run(ctx context.Context) (err error) {
-	p, err := readMetadata(ctx, d.Store, d.Codec, d.Manifest, nil)
+	p, err := readMetadata(ctx, d.Store, d.Codec, d.Manifest)
 	if err != nil {
 		return err
 	}

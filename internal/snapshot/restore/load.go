@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,8 +19,8 @@ type LoadRequest struct {
 	Manifest snapshot.Manifest
 	Target   Target
 	Workers  int // at least 1
-	// Tables limits the load to these tables. Empty means the whole server.
-	Tables []snapshot.TableID
+	// Reduce takes out of the job what is not to be loaded. It may be nil.
+	Reduce func(*Job) error
 	// Progress is called often and must not block. It may be nil.
 	Progress func(Progress)
 }
@@ -83,9 +82,14 @@ func (r *loader) run(ctx context.Context) error {
 		return fmt.Errorf("snapshot %s: %w", r.Manifest.ID, err)
 	}
 	defer lease.End()
-	metadata, err := readMetadata(ctx, r.Store, r.Codec, r.Manifest, r.Tables)
+	metadata, err := readMetadata(ctx, r.Store, r.Codec, r.Manifest)
 	if err != nil {
 		return err
+	}
+	if r.Reduce != nil {
+		if err := r.Reduce(&metadata.job); err != nil {
+			return fmt.Errorf("snapshot %s: %w", r.Manifest.ID, err)
+		}
 	}
 	r.report.Notes = metadata.notes
 	r.endPhase("read")
@@ -149,10 +153,9 @@ type metadata struct {
 	notes     []snapshot.Note
 }
 
-// readMetadata reads a snapshot's schema and its catalog, which lists each table's chunks. If tables is not empty, it keeps only those.
+// readMetadata reads a snapshot's schema and its catalog, which lists each table's chunks.
 // It fails if the snapshot's format is too new for this program, or if the catalog lacks a table.
-func readMetadata(ctx context.Context, store object.Store, codec *snapshot.Codec, m snapshot.Manifest,
-	tables []snapshot.TableID) (metadata, error) {
+func readMetadata(ctx context.Context, store object.Store, codec *snapshot.Codec, m snapshot.Manifest) (metadata, error) {
 	if m.Format > snapshot.Format {
 		return metadata{}, fmt.Errorf("snapshot %s has format %d, and this failoverd knows %d: use a newer one", m.ID, m.Format, snapshot.Format)
 	}
@@ -164,11 +167,6 @@ func readMetadata(ctx context.Context, store object.Store, codec *snapshot.Codec
 	catalog, err := snapshot.LoadCatalog(ctx, store, codec, m)
 	if err != nil {
 		return metadata{}, err
-	}
-	if len(tables) > 0 {
-		if err := p.keepOnly(tables); err != nil {
-			return metadata{}, fmt.Errorf("snapshot %s: %w", m.ID, err)
-		}
 	}
 	p.data, p.summaries = map[snapshot.TableID]snapshot.TableData{}, map[snapshot.TableID]snapshot.TableSummary{}
 	for _, d := range catalog.Tables {
@@ -186,30 +184,6 @@ func readMetadata(ctx context.Context, store object.Store, codec *snapshot.Codec
 		p.notes = append(p.notes, snapshot.Note{Text: "of the snapshot: " + w})
 	}
 	return p, nil
-}
-
-// keepOnly reduces the metadata to the given tables and their databases. It fails if the snapshot lacks one of the tables.
-func (p *metadata) keepOnly(tables []snapshot.TableID) error {
-	names := make([]string, len(tables))
-	schema := snapshot.Schema{Settings: p.job.Schema.Settings}
-	for i, id := range tables {
-		names[i] = id.String()
-		at := slices.IndexFunc(p.job.Schema.Tables, func(t snapshot.Table) bool { return t.ID() == id })
-		if at < 0 {
-			return fmt.Errorf("it holds no table %s: \"failoverd backup show PRODUCT SNAPSHOT\" lists its tables", id)
-		}
-		schema.Tables = append(schema.Tables, p.job.Schema.Tables[at])
-	}
-	for _, d := range p.job.Schema.Databases {
-		if slices.ContainsFunc(tables, func(id snapshot.TableID) bool { return id.Database == d.Name }) {
-			schema.Databases = append(schema.Databases, d)
-		}
-	}
-	slices.Sort(names)
-	p.job.ID += " " + strings.Join(names, " ")
-	p.job.Single, p.job.Schema = true, schema
-	p.notes = append(p.notes, snapshot.Note{Text: "single tables are restored without their triggers"})
-	return nil
 }
 
 // createTables creates the tables that an earlier attempt has not created yet.

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -27,14 +28,27 @@ type ResumableTarget interface {
 	Forget(ctx context.Context) error
 }
 
-// Options are the settings of one restore: the number of workers, the tables, and the progress callback.
+// Options are the settings of one restore: the number of workers, what to leave out, and the progress callback.
 type Options struct {
 	// Workers is the number of sessions that load rows in parallel.
 	Workers int
-	// Tables limits the restore to these tables. Empty means the whole server.
-	Tables []snapshot.TableID
+	Without Without
 	// Progress is called often and must not block. It may be nil.
 	Progress func(Progress)
+
+	// rowsOf limits a temporary server to the rows of these tables. Empty means the whole server.
+	rowsOf []snapshot.TableID
+}
+
+// reduce takes out of a job what the options leave out.
+func (o Options) reduce(job *Job) error {
+	o.Without.reduce(job)
+	if len(o.rowsOf) == 0 {
+		return nil
+	}
+	job.Schema.Objects, job.Schema.Accounts = nil, nil
+	job.Schema.Tables = slices.DeleteFunc(job.Schema.Tables, func(t snapshot.Table) bool { return !slices.Contains(o.rowsOf, t.ID()) })
+	return nil
 }
 
 // Result describes a restore: the snapshot that was loaded, and the binary log that was replayed after it.
@@ -55,23 +69,20 @@ type ReplayError struct{ error }
 // Unwrap returns the cause.
 func (e *ReplayError) Unwrap() error { return e.error }
 
-// Restore loads the chosen snapshot into server and replays the binary log after it. A whole-server restore locks out other restores.
+// Restore loads the chosen snapshot into server and replays the binary log after it. It locks out other restores.
 // After an error the result says how far it got, and repeating the call resumes there.
 func (c Choice) Restore(ctx context.Context, server Server, o Options) (result Result, err error) {
-	if len(o.Tables) == 0 { // single tables go into a server that is in use
-		release, err := server.Lock(ctx)
-		if err != nil {
-			return result, err
-		}
-		defer release()
+	release, err := server.Lock(ctx)
+	if err != nil {
+		return result, err
 	}
+	defer release()
 	target, err := server.Open(c.History != nil)
 	if err != nil {
 		return result, err
 	}
 	defer func() { err = errors.Join(err, target.Close()) }()
-	result.Report, err = LoadSnapshot(ctx, LoadRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Target: target,
-		Workers: o.Workers, Tables: o.Tables, Progress: o.Progress})
+	result.Report, err = c.load(ctx, target, o, o.reduce)
 	if err != nil {
 		return result, err
 	}
@@ -79,6 +90,9 @@ func (c Choice) Restore(ctx context.Context, server Server, o Options) (result R
 	if c.History == nil {
 		return result, nil
 	}
+	history := *c.History
+	history.Omit = binlog.Omit{Accounts: o.Without.Accounts, Events: o.Without.Events, Statements: len(o.rowsOf) > 0}
+	c.History = &history
 	if err := c.replay(ctx, server, target, o, &result); err != nil {
 		return result, &ReplayError{err}
 	}

@@ -64,16 +64,11 @@ func TestARestoreLocksLoadsAndReplays(t *testing.T) {
 	assert.Contains(t, result.Report.Notes, snapshot.Note{Text: "an event"})
 }
 
-func TestOnlyARestoreOfAWholeServerNeedsTheLock(t *testing.T) {
+func TestARestoreDoesNothingWithoutTheLock(t *testing.T) {
 	store, codec, made := madeIn(t)
 	choice := Choice{From: snapshot.NamedStore{Store: store}, Manifest: made.Manifest, codec: codec}
 	server := &recordingServer{lockErr: errors.New("another restore")}
 	_, err := choice.Restore(t.Context(), server, Options{})
 	require.ErrorIs(t, err, server.lockErr)
 	assert.Equal(t, []string{"lock"}, server.calls)
-
-	server.calls = nil
-	_, err = choice.Restore(t.Context(), server, Options{Tables: []snapshot.TableID{itemTable.ID()}})
-	require.NoError(t, err)
-	assert.Equal(t, []string{"open false", "close"}, server.calls)
 }

@@ -37,12 +37,16 @@ type Rows func(yield func(row []byte) error) error
 
 // Job describes what to load into a Target: the snapshot's name, schema and GTIDs.
 type Job struct {
-	ID      string // the snapshot's name, followed by the table names if Single is set
+	ID      string // the snapshot's name, followed by what is left out
 	Version string // MySQL version of the server that was backed up
 	Schema  snapshot.Schema
 	// Single means that only the tables of Schema are restored, into a server that may hold others. Accounts and GTIDs are not
 	// restored, and the server is not made read-only.
 	Single bool
+	// Others are the backup's tables that a Single job leaves out.
+	Others []snapshot.Table
+	// WithoutAccounts means that the accounts are left out, so that the server's own are not worth a note.
+	WithoutAccounts bool
 	// At is the time of the snapshot. Objects are created with the session's clock set to it.
 	At    time.Time
 	GTIDs topology.GTIDSet

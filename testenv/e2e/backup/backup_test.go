@@ -33,6 +33,12 @@ func onTheDumpMachine(t *testing.T, s *stage.Stage, args ...string) (code int, o
 // started runs the server that a restore left in dir until the test ends.
 func started(t *testing.T, dir string) *sql.DB {
 	t.Helper()
+	return startedFor(t, dir, testenv.Accounts.App.User, testenv.Accounts.App.Password)
+}
+
+// startedFor is started with another account.
+func startedFor(t *testing.T, dir, user, password string) *sql.DB {
+	t.Helper()
 	install, err := testenv.FindServer(t.Context(), nil)
 	require.NoError(t, err)
 	program, err := testenv.StartProgram("restored", filepath.Join(dir, "test.log"), install.Mysqld,
@@ -40,7 +46,7 @@ func started(t *testing.T, dir string) *sql.DB {
 	require.NoError(t, err)
 	t.Cleanup(program.Kill)
 	config := driver.NewConfig()
-	config.User, config.Passwd, config.Net, config.DBName = testenv.Accounts.App.User, testenv.Accounts.App.Password, "tcp", testenv.Database
+	config.User, config.Passwd, config.Net, config.DBName = user, password, "tcp", testenv.Database
 	text, err := os.ReadFile(filepath.Join(dir, "my.cnf"))
 	require.NoError(t, err)
 	port := regexp.MustCompile(`(?m)^port=(\d+)$`).FindSubmatch(text) // where the path is long there is no socket
@@ -89,6 +95,7 @@ func TestCopiesComeBackFromTheStore(t *testing.T) {
 	e2e.StartDump(t, s, "every: 24h", "workers: 1", fmt.Sprintf("bytesPerSecond: %d", bulkPerSecond))
 	fillBulk(t, s)
 	t.Run("a drill passes and is in the history", func(t *testing.T) { drilled(t, s) })
+	t.Run("a destroyed table comes back by the run book", func(t *testing.T) { undone(t, s) })
 	t.Run("a kill leaves no half snapshot", func(t *testing.T) { killed9(t, s, strict) })
 	t.Run("a failover leaves a history that survived", func(t *testing.T) { failedOver(t, s) })
 	t.Run("everything gone comes back", func(t *testing.T) { everythingGone(t, s, strict) })

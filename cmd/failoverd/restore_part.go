@@ -1,0 +1,133 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/app/dump"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// partHelp is what the help of a restore says of single tables and databases.
+const partHelp = `--table and --database restore a part, also into the master of a chain in use: replicas and
+backups get it through the binary log, and no setting changes. The part is as of --before,
+--to-time or --to-gtid; without one of these it is as the snapshot has it. A table that
+exists is refused. --replace puts the restored one in its place and keeps it under another
+name, and --as restores a copy beside it. The account needs GRANT ALL ON *.*.
+
+To reach a point after the snapshot, a part is replayed on a temporary server. That needs
+the program mysqld on this machine, and disk in --temp-dir: for the part, the tables that
+its foreign keys lead to, and twice the binary log. If the log changes a definition of these
+tables, it needs disk for the whole database. After an interruption the part starts over.`
+
+// partFlags holds the flags that choose a part of a backup.
+type partFlags struct {
+	tables      []string
+	as, tempDir string
+	restore.Selection
+}
+
+func (p *partFlags) flags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringSliceVar(&p.tables, "table", nil, "only this table, `database.table`, with its keys and triggers; can be repeated")
+	f.StringSliceVar(&p.Databases, "database", nil, "only this `database`, with its views, routines and events; can be repeated")
+	f.StringVar(&p.as, "as", "", "restore the one table or database as a copy with this `name`")
+	f.BoolVar(&p.Replace, "replace", false, "put a restored table in the place of one that exists, which is kept under another name")
+	f.StringVar(&p.tempDir, "temp-dir", "", "the `directory` for the temporary server of a part (the configuration's drill.dir, else TMPDIR)")
+	cmd.MarkFlagsMutuallyExclusive("as", "replace")
+}
+
+// maxName is the length of MySQL's longest table or database name, in characters.
+const maxName = 64
+
+// parse reads what was typed.
+func (p *partFlags) parse() (err error) {
+	if p.Tables, err = parseTables(p.tables); err != nil {
+		return err
+	}
+	switch {
+	case slices.Contains(p.Databases, ""):
+		return errors.New("--database is empty")
+	case p.Empty() && (p.Replace || p.as != "" || p.tempDir != ""):
+		return errors.New("--as, --replace and --temp-dir need --table or --database")
+	case p.as == "":
+		return nil
+	case len(p.Tables)+len(p.Databases) > 1:
+		return errors.New("--as names one copy: give one --table or one --database")
+	case len(p.Databases) == 1:
+		p.As.Database = p.as
+	default:
+		p.As = snapshot.TableID{Database: p.Tables[0].Database, Name: p.as}
+		if database, name, qualified := strings.Cut(p.as, "."); qualified {
+			p.As = snapshot.TableID{Database: database, Name: name}
+		}
+	}
+	switch {
+	case p.As.Database == "" || len(p.Tables) == 1 && p.As.Name == "":
+		return fmt.Errorf("--as %q is neither a table's name nor database.table", p.as)
+	case max(utf8.RuneCountInString(p.As.Database), utf8.RuneCountInString(p.As.Name)) > maxName:
+		return fmt.Errorf("--as %q is longer than %d characters", p.as, maxName)
+	case slices.Contains(p.Tables, p.As) || slices.Contains(p.Databases, p.as):
+		return fmt.Errorf("--as %q is the name that it has: leave --as out", p.as)
+	}
+	return nil
+}
+
+// restorePart restores the part into the server of --into or --new.
+func (c *cli) restorePart(ctx context.Context, choice restore.Choice, r restoreFlags, o restore.Options, warn func(snapshot.Note)) (
+	restore.Result, error) {
+	part := dump.PartRestore{Part: r.part.Selection, TempDir: r.part.tempDir, Mysqld: r.mysqld, Warn: warn}
+	if r.dir != "" {
+		return part.New(ctx, r.dir, choice, o)
+	}
+	cfg, err := c.intoConfig(r)
+	if err != nil {
+		return restore.Result{}, err
+	}
+	return part.Into(ctx, cfg, choice, o)
+}
+
+// explainPartError gives a failed restore of a part its exit code, and a hint on how to continue.
+func explainPartError(ctx context.Context, err error, product string, r restoreFlags) error {
+	e := &exitError{code: exitRefused, message: err.Error(), cause: err}
+	exists, isThere := errors.AsType[*restore.ExistsError](err)
+	notMaster, isNotMaster := errors.AsType[*restore.NotMasterError](err)
+	missing, isMissing := errors.AsType[*restore.MissingError](err)
+	_, isRenamed := errors.AsType[*restore.RenamedError](err)
+	_, isTemporary := errors.AsType[*restore.TemporaryError](err)
+	switch {
+	case ctx.Err() != nil:
+		e.code, e.message, e.hint = exitUnknown, "interrupted", "run the same command again"
+	case isThere && r.part.Renames():
+		e.hint = "nothing was changed. Give --as a name that is free"
+	case isThere:
+		e.hint = fmt.Sprintf("nothing was changed. --replace puts the restored table in its place and keeps the present one under another "+
+			"name; --as NAME restores a copy beside it. Or rename it to %s_old, and repeat the command", exists.Tables[0].Name)
+	case isRenamed:
+		e.hint = "nothing was changed. --replace moves them to the restored table; --as NAME restores a copy and leaves them"
+	case isNotMaster:
+		e.hint = fmt.Sprintf("repeat the command with the master in --into, and its replicas get the tables from there. "+
+			"\"failoverd status %s\" names it", product)
+		if notMaster.Source != "" {
+			e.hint += ". If this server replicates from the master itself, that is --into " + notMaster.Source
+		}
+	case isMissing:
+		e.hint = fmt.Sprintf("\"failoverd backup log %[1]s --%s %s\" shows when it was created, renamed or dropped, and \"failoverd backup show "+
+			"%[1]s SNAPSHOT\" lists a snapshot's tables", product, missing.Kind, missing.Name)
+	case isTemporary:
+		e.code, e.hint = exitFailed, "no table was changed. --mysqld names the program of the temporary server, and --temp-dir its disk"
+	case conn.Denied(err):
+		e.code, e.hint = exitFailed, "give an account with GRANT ALL ON *.* that may log in from here, with --user and --password-file"
+	default:
+		e.code, e.hint = exitFailed, "when the cause is gone, run the same command again; after a failover, with the new master in --into"
+	}
+	return e
+}

@@ -1,0 +1,153 @@
+package dump
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/changes"
+	source "github.com/failoverd/failoverd/internal/mysql/dump"
+	"github.com/failoverd/failoverd/internal/mysql/load"
+	"github.com/failoverd/failoverd/internal/mysql/scratch"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// PartRestore describes a restore of single tables and databases.
+type PartRestore struct {
+	Part    restore.Selection
+	TempDir string              // holds the temporary server of a replay; the system's temporary directory when empty
+	Mysqld  string              // the program to start, empty for the default
+	Warn    func(snapshot.Note) // is told at once what the restore waits for; may be nil
+}
+
+// Into restores the part into the running server at cfg.
+func (p PartRestore) Into(ctx context.Context, cfg mysql.Config, choice restore.Choice, o restore.Options) (restore.Result, error) {
+	// The server's lock keeps a second restore with this directory away.
+	dir := filepath.Join(cmp.Or(p.TempDir, os.TempDir()), "failoverd-restore-"+snapshot.Fingerprint(cfg.Addr))
+	return p.restore(ctx, cfg, dir, choice, o)
+}
+
+func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, dir string, choice restore.Choice, o restore.Options) (
+	result restore.Result, err error) {
+	target, finished, err := load.OpenLive(ctx, cfg, load.Options{Workers: o.Workers, Tell: p.Warn}, p.Part)
+	if err != nil {
+		return result, err
+	}
+	defer func() { err = errors.Join(err, target.Close()) }()
+	if err := os.RemoveAll(dir); err != nil || finished { // it is there after a kill
+		return result, err
+	}
+	return choice.RestorePart(ctx, p.Part, target, workshop{dir: dir, mysqld: p.Mysqld, workers: o.Workers}, o)
+}
+
+// partMark stands for the snapshot in the directory of a new server that gets a part.
+const partMark = "of single tables"
+
+// New creates a server in dir with the snapshot's accounts and the part, and stops it. A failure removes the server, and so does
+// the next attempt after a kill.
+func (p PartRestore) New(ctx context.Context, dir string, choice restore.Choice, o restore.Options) (result restore.Result, err error) {
+	schema, err := choice.Schema(ctx)
+	if err != nil {
+		return result, err
+	}
+	options := scratch.Options{Dir: dir, Mysqld: p.Mysqld, Settings: schema.Settings, Snapshot: partMark}
+	if left, err := scratch.Unfinished(dir); err != nil {
+		return result, err
+	} else if left == partMark {
+		server, err := scratch.New(ctx, options) // fails while its restore still runs
+		if err == nil {
+			err = server.Remove()
+		}
+		if err != nil {
+			return result, err
+		}
+	}
+	server, err := scratch.New(ctx, options)
+	if err != nil {
+		return result, err
+	}
+	result, err = p.fill(ctx, server, dir, choice, o)
+	if err != nil && !errors.Is(err, restore.ErrIncomplete) {
+		return result, errors.Join(err, server.Remove())
+	}
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
+	defer cancel()
+	if failed := errors.Join(server.Forget(ctx), server.Stop(stopping)); failed != nil {
+		return result, failed
+	}
+	return result, err
+}
+
+// fill puts the accounts and the part into a new server.
+func (p PartRestore) fill(ctx context.Context, server *scratch.Server, dir string, choice restore.Choice, o restore.Options) (
+	result restore.Result, err error) {
+	accounts, err := load.New(server.Config(), load.Options{Settle: true})
+	if err != nil {
+		return result, err
+	}
+	if err := errors.Join(choice.RestoreAccounts(ctx, accounts, o), accounts.Close()); err != nil {
+		return result, err
+	}
+	temporary := filepath.Join(dir, "temporary")
+	if p.TempDir != "" {
+		temporary = filepath.Join(p.TempDir, "failoverd-restore-"+snapshot.Fingerprint(dir))
+	}
+	err = load.WhileOwn(ctx, server.Config(), func() (err error) {
+		result, err = p.restore(ctx, server.Config(), temporary, choice, o)
+		return err
+	})
+	if o.Without.Accounts && (err == nil || errors.Is(err, restore.ErrIncomplete)) {
+		if failed := makeUsable(ctx, server.Config(), dir, &result.Report); failed != nil {
+			return result, failed
+		}
+	}
+	return result, err
+}
+
+// workshop implements restore.Workshop with a mysqld in a directory that it creates and removes.
+type workshop struct {
+	dir, mysqld string
+	workers     int
+}
+
+// Defines implements restore.Workshop.
+func (workshop) Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error) {
+	return changes.Defines(ctx, h, scope)
+}
+
+// Start implements restore.Workshop.
+func (w workshop) Start(ctx context.Context, settings map[string]string, only []snapshot.TableID) (restore.TemporaryServer, error) {
+	if err := errors.Join(os.MkdirAll(filepath.Dir(w.dir), 0o700), os.Mkdir(w.dir, 0o700)); err != nil {
+		return nil, err
+	}
+	server, err := scratch.New(ctx, scratch.Options{Dir: w.dir, Mysqld: w.mysqld, Settings: settings})
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(w.dir))
+	}
+	if len(only) > 0 {
+		if err := load.ReplicateOnly(ctx, server.Config(), only); err != nil {
+			return nil, errors.Join(fmt.Errorf("set the replication filter: %w", err), server.Remove())
+		}
+	}
+	return temporaryServer{RestoreServer(server.Config(), load.Options{Workers: w.workers, Settle: true}), server}, nil
+}
+
+// temporaryServer implements restore.TemporaryServer.
+type temporaryServer struct {
+	restore.Server
+	process *scratch.Server
+}
+
+// Read implements restore.TemporaryServer.
+func (s temporaryServer) Read(ctx context.Context, workers int) (snapshot.Point, error) {
+	return source.New(s.process.Config()).Open(ctx, workers)
+}
+
+// Close implements restore.TemporaryServer.
+func (s temporaryServer) Close() error { return s.process.Remove() }

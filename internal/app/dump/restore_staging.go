@@ -1,0 +1,59 @@
+package dump
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/changes"
+	"github.com/failoverd/failoverd/internal/mysql/load"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// RestoreInto restores a whole backup into the running, empty server at cfg.
+func RestoreInto(ctx context.Context, cfg mysql.Config, options load.Options, choice restore.Choice, o restore.Options) (
+	restore.Result, error) {
+	result, err := choice.Restore(ctx, RestoreServer(cfg, options), o)
+	if err == nil && o.Without.Accounts {
+		err = makeUsable(ctx, cfg, "", &result.Report)
+	}
+	return result, err
+}
+
+// Play replays the binary log. Without accounts it first creates the definers: a view on a view needs the other's.
+func (s restoreServer) Play(ctx context.Context, r binlog.Replay) ([]snapshot.Note, error) {
+	if r.History.Omit.Accounts {
+		coming, err := changes.ViewDefiners(ctx, r.History)
+		if err == nil {
+			_, err = load.MakeStandIns(ctx, s.cfg, coming...)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return s.Player.Play(ctx, r)
+}
+
+// makeUsable gives a server that was restored without accounts the definers that its objects need. A new server, which has a
+// directory, also gets an administrator. The option file for that one's client goes into the directory.
+func makeUsable(ctx context.Context, cfg mysql.Config, dir string, report *restore.Report) error {
+	if dir != "" {
+		password, file := rand.Text()+"a1!", filepath.Join(dir, "root.cnf") // the end is for a password policy
+		if err := os.WriteFile(file, fmt.Appendf(nil, "[client]\nuser=root\npassword=\"%s\"\n", password), 0o600); err != nil {
+			return err
+		}
+		if err := load.MakeRoot(ctx, cfg, password); err != nil {
+			return fmt.Errorf("create root@localhost: %w", err)
+		}
+		report.Notes = append(report.Notes, snapshot.Note{Text: "the only account that can log in is root@localhost. Its new password is in " +
+			file + ", which mysql takes with --defaults-extra-file"})
+	}
+	notes, err := load.MakeStandIns(ctx, cfg)
+	report.Notes = append(report.Notes, notes...)
+	return err
+}

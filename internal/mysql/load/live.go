@@ -1,0 +1,226 @@
+package load
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// Live is a server in use that a part of a backup is put into: a restore.Target. It writes as any client does, so that replicas
+// and backups get the rows, and it changes no setting. The tables are filled in work databases, and Finish moves them into place
+// at once. What an interrupted attempt has filled is dropped.
+type Live struct {
+	server  *Server
+	part    restore.Selection
+	release func()
+	// work has each table of the job as it is created in its work database.
+	work map[snapshot.TableID]snapshot.Table
+	// placing says that the tables may be in place and the rest is not done: the plan must stay for the next attempt.
+	placing bool
+}
+
+var _ restore.Target = (*Live)(nil)
+
+// OpenLive locks other restores out of the server, and refuses one that is not a master or has a selected table. It completes an
+// earlier restore that was killed while it put its tables in place. If that was of the same part, finished is true and nothing
+// is left to do. Its notes go to Options.Tell.
+func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.Selection) (_ *Live, finished bool, err error) {
+	server, err := New(cfg, opts)
+	if err != nil {
+		return nil, false, err
+	}
+	server.job.Single = true
+	l := &Live{server: server, part: part}
+	if l.release, err = Lock(ctx, cfg); err != nil {
+		return nil, false, err
+	}
+	if err = server.connect(ctx); err == nil {
+		err = l.session(ctx, func(cn *sql.Conn) (err error) {
+			if err := checkMaster(ctx, cn); err != nil {
+				return err
+			}
+			if finished, err = l.finishEarlier(ctx, cn); err != nil || finished {
+				return err
+			}
+			present, err := readTables(ctx, cn)
+			if err != nil {
+				return err
+			}
+			return checkFree(part.Tables, part, present)
+		})
+	}
+	if err != nil {
+		l.release()
+		return nil, false, errors.Join(err, server.Close())
+	}
+	return l, finished, nil
+}
+
+// session runs do on a session of its own, and names the server in an error.
+func (l *Live) session(ctx context.Context, do func(cn *sql.Conn) error) error {
+	if err := l.server.session(ctx, do); err != nil {
+		return fmt.Errorf("server %s: %w", l.server.cfg.Addr, err)
+	}
+	return nil
+}
+
+// checkMaster refuses a server at which a write would fail, or be an errant transaction.
+func checkMaster(ctx context.Context, cn *sql.Conn) error {
+	closed, err := global(ctx, cn, "super_read_only")
+	if err != nil {
+		return err
+	}
+	sources, err := conn.Column[string](ctx, cn, liveSourcesSQL)
+	switch {
+	case err != nil:
+		return err
+	case len(sources) > 0:
+		return &restore.NotMasterError{Source: sources[0]}
+	case closed == "ON":
+		return &restore.NotMasterError{}
+	}
+	return nil
+}
+
+// Begin implements restore.Target. It returns an empty checkpoint.
+func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, error) {
+	s := l.server
+	s.job = job
+	if err := errors.Join(s.db.Close(), s.connect(ctx)); err != nil { // the sessions get the job's settings
+		return nil, err
+	}
+	return restore.Checkpoint{}, l.session(ctx, func(cn *sql.Conn) error {
+		if err := checkMaster(ctx, cn); err != nil {
+			return err
+		}
+		if err := s.checkKind(ctx, cn); err != nil {
+			return err
+		}
+		if err := s.checkFixed(ctx, cn); err != nil {
+			return err
+		}
+		p, err := l.plan(ctx, cn)
+		if err != nil {
+			return err
+		}
+		l.work = p.work
+		for i, d := range job.Schema.Databases {
+			if err := exec(ctx, cn, s.plain(databaseAs(d, workDatabase(i+1)))); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// plan looks at the server as it is now, and plans how the job's tables get into place.
+func (l *Live) plan(ctx context.Context, cn *sql.Conn) (*placement, error) {
+	found, err := readCatalog(ctx, cn, l.server.job, l.part)
+	if err != nil {
+		return nil, err
+	}
+	return planPlacement(l.server.job, l.part, found, time.Now())
+}
+
+// workDatabase names the database in which the tables of the job's nth database are filled. Number 0 holds the plan.
+func workDatabase(n int) string { return fmt.Sprintf("%s%d", workPrefix, n) }
+
+// databaseAs is the statement that creates a database under another name.
+func databaseAs(d snapshot.Database, name string) string {
+	return strings.Replace(d.Create, sqltext.Identifier(d.Name), sqltext.Identifier(name), 1)
+}
+
+// Create implements restore.Target. All keys are made at once: to add them to a full table would hold up every replica.
+func (l *Live) Create(ctx context.Context, t snapshot.Table, _ int64) error {
+	return l.session(ctx, func(cn *sql.Conn) error { return l.server.createTable(ctx, cn, l.work[t.ID()], false) })
+}
+
+// Load implements restore.Target, in many small transactions.
+func (l *Live) Load(ctx context.Context, t snapshot.Table, _ string, rows restore.Rows) error {
+	return l.session(ctx, func(cn *sql.Conn) error { return l.server.putPortions(ctx, cn, "", l.work[t.ID()], rows) })
+}
+
+// Apply implements restore.Target, in many small transactions.
+func (l *Live) Apply(ctx context.Context, t snapshot.Table, _ string, deletes, upserts restore.Rows) error {
+	return l.session(ctx, func(cn *sql.Conn) error {
+		if deletes != nil {
+			if err := l.server.deletePortions(ctx, cn, l.work[t.ID()], deletes); err != nil {
+				return err
+			}
+		}
+		if upserts == nil {
+			return nil
+		}
+		return l.server.putPortions(ctx, cn, "REPLACE ", l.work[t.ID()], upserts)
+	})
+}
+
+// Count implements restore.Target.
+func (l *Live) Count(ctx context.Context, id snapshot.TableID) (int64, error) {
+	return l.server.Count(ctx, l.work[id].ID())
+}
+
+// Index implements restore.Target. Create has left out no index, and Finish makes the histograms.
+func (l *Live) Index(context.Context, snapshot.Table) error { return nil }
+
+// Finish implements restore.Target. It puts the tables in place, and makes their keys and triggers, and the other objects.
+func (l *Live) Finish(ctx context.Context) ([]snapshot.Note, error) {
+	s := l.server
+	err := l.session(ctx, func(cn *sql.Conn) error {
+		for _, t := range s.job.Schema.Tables { // they follow the table when it is renamed
+			if err := s.makeHistograms(ctx, cn, l.work[t.ID()]); err != nil {
+				return err
+			}
+		}
+		p, err := l.plan(ctx, cn)
+		if err != nil {
+			return err
+		}
+		if err := l.remember(ctx, cn, p); err != nil {
+			return err
+		}
+		return l.place(ctx, cn, p, false)
+	})
+	return append(s.notes, s.zoneNotes()...), err
+}
+
+// cleanTimeout bounds how long the work databases may take to be dropped after a failure.
+const cleanTimeout = time.Minute
+
+// Close implements restore.Target. It drops what an unfinished restore has filled.
+func (l *Live) Close() (err error) {
+	defer l.release()
+	if l.work != nil && !l.placing {
+		ctx, cancel := context.WithTimeout(context.Background(), cleanTimeout)
+		defer cancel()
+		if err = l.session(ctx, func(cn *sql.Conn) error { return dropWork(ctx, cn) }); err != nil {
+			err = fmt.Errorf("the databases %s… stay until the next restore of a table: %w", workPrefix, err)
+		}
+	}
+	return errors.Join(err, l.server.Close())
+}
+
+// dropWork drops the work databases. That of the plan goes first, for a plan without work tables counts as begun.
+func dropWork(ctx context.Context, cn *sql.Conn) error {
+	names, err := conn.Column[string](ctx, cn, workDatabasesSQL)
+	if err != nil {
+		return err
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		if err := execf(ctx, cn, dropSQL, "DATABASE", sqltext.Identifier(name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

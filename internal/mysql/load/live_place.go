@@ -1,0 +1,301 @@
+package load
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+const (
+	// lockPatience is how long a restore tries to get its tables for itself.
+	lockPatience = 5 * time.Minute
+	// longLock is how long another session must have held a table to be waited for without asking for the table.
+	longLock = 200 * time.Millisecond
+	// switchTimeout bounds the statements under the lock, which Ctrl-C does not interrupt.
+	switchTimeout = 10 * time.Minute
+)
+
+// remember stores the plan on the server.
+func (l *Live) remember(ctx context.Context, cn *sql.Conn, p *placement) error {
+	text, err := json.Marshal(p)
+	if err != nil {
+		return err
+	}
+	for _, statement := range makePlanSQL {
+		if err := exec(ctx, cn, statement); err != nil {
+			return err
+		}
+	}
+	return exec(ctx, cn, addPlanSQL, string(text))
+}
+
+// finishEarlier completes a stored plan whose tables are in place, and drops whatever else an earlier restore has left.
+// It reports whether it completed one for the same part.
+func (l *Live) finishEarlier(ctx context.Context, cn *sql.Conn) (same bool, err error) {
+	texts, err := conn.Column[string](ctx, cn, readPlanSQL)
+	if n := conn.ErrorNumber(err); n == errNoSuchTable || n == errUnknownDB || err == nil && len(texts) == 0 {
+		return false, dropWork(ctx, cn)
+	} else if err != nil {
+		return false, err
+	}
+	var p placement
+	if err := json.Unmarshal([]byte(texts[0]), &p); err != nil {
+		return false, fmt.Errorf("read %s: %w", planTable, err)
+	}
+	present, err := readTables(ctx, cn)
+	if err != nil {
+		return false, err
+	}
+	if len(p.Moves) == 0 || hasKey(present, p.Moves[0].Work) {
+		return false, dropWork(ctx, cn)
+	}
+	l.tell("an earlier restore was interrupted after it had put " + p.Moves[0].To.String() + " in place: it is completed now")
+	err = l.place(ctx, cn, &p, true)
+	for _, n := range l.server.notes {
+		if n.Differs && err == nil {
+			err = restore.ErrIncomplete
+		}
+		if l.server.opts.Tell != nil {
+			l.server.opts.Tell(n)
+		}
+	}
+	l.server.notes = nil
+	return reflect.DeepEqual(p.Part, l.part), err
+}
+
+func (l *Live) tell(text string) {
+	if l.server.opts.Tell != nil {
+		l.server.opts.Tell(snapshot.Note{Text: text})
+	}
+}
+
+// place carries out a plan, or with renamed the rest of it, and drops the work databases.
+func (l *Live) place(ctx context.Context, cn *sql.Conn, p *placement, renamed bool) error {
+	s := l.server
+	l.placing = renamed
+	if err := exec(ctx, cn, impatientSQL); err != nil {
+		return err
+	}
+	if !renamed {
+		for _, statement := range p.Databases {
+			if err := exec(ctx, cn, s.plain(statement)); err != nil {
+				return err
+			}
+		}
+	}
+	if len(p.Moves) > 0 {
+		if err := l.whenFree(ctx, cn, p, func() error { return l.switchTables(ctx, cn, p) }); err != nil {
+			return err
+		}
+	}
+	s.notes = append(s.notes, p.Notes...)
+	if err := l.whenFree(ctx, cn, &placement{}, func() error { return l.createObjects(ctx, cn, p) }); err != nil {
+		return err
+	}
+	if err := exec(ctx, cn, patientSQL); err != nil {
+		return err
+	}
+	if err := dropWork(ctx, cn); err != nil {
+		return err
+	}
+	l.placing = false
+	l.noteOrphans(ctx, cn, p)
+	return nil
+}
+
+// tables returns the tables of the plan, by all names that they have before and after it.
+func (p *placement) tables() map[snapshot.TableID]bool {
+	all := map[snapshot.TableID]bool{}
+	for _, m := range p.Moves {
+		all[m.Work], all[m.To], all[m.Kept] = true, true, true
+	}
+	for _, id := range p.Neighbours {
+		all[id] = true
+	}
+	return all
+}
+
+// whenFree repeats do while it fails for a lock. Every client of a table queues behind a session that waits for it, so do is not
+// tried while somebody holds one of the plan's tables for long.
+func (l *Live) whenFree(ctx context.Context, cn *sql.Conn, p *placement, do func() error) error {
+	told, notes := "", len(l.server.notes)
+	for began, pause := time.Now(), longLock; ; {
+		holder, err := longHolder(ctx, cn, p.tables())
+		if err != nil {
+			return err
+		}
+		if holder == "" {
+			l.server.notes = l.server.notes[:notes]
+			if err = do(); conn.ErrorNumber(err) != errLockWait && conn.ErrorNumber(err) != errDeadlock {
+				return err
+			}
+			holder, pause = "another session holds a lock that the restore needs", min(2*pause, 10*time.Second)
+		}
+		if time.Since(began) > lockPatience {
+			return fmt.Errorf("gave up after %s: %s. End that session with KILL, and repeat the command", lockPatience, holder)
+		}
+		if holder != told && time.Since(began) > time.Second {
+			told = holder
+			l.tell(fmt.Sprintf("waiting at %s: %s", l.server.cfg.Addr, holder))
+		}
+		if !retry.Sleep(ctx, pause) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// longHolder names a session that has held one of the tables for longLock, or returns "".
+func longHolder(ctx context.Context, cn *sql.Conn, tables map[snapshot.TableID]bool) (string, error) {
+	type lock struct {
+		table          snapshot.TableID
+		session, event uint64
+		account        string
+	}
+	held := func() (locks []lock, err error) {
+		var k lock
+		err = conn.EachRow(ctx, cn, holdersSQL, []any{&k.table.Database, &k.table.Name, &k.session, &k.event, &k.account}, func() {
+			if tables[k.table] {
+				locks = append(locks, k)
+			}
+		})
+		return locks, err
+	}
+	before, err := held()
+	if err != nil || len(before) == 0 {
+		return "", err
+	}
+	if !retry.Sleep(ctx, longLock) {
+		return "", context.Cause(ctx)
+	}
+	after, err := held()
+	for _, k := range after {
+		if slices.Contains(before, k) {
+			return fmt.Sprintf("session %d (%s) uses %s in a long statement or transaction", k.session, k.account, k.table), err
+		}
+	}
+	return "", err
+}
+
+// switchTables renames the tables and makes their keys and triggers. It locks them meanwhile, so that no client writes without these.
+func (l *Live) switchTables(ctx context.Context, cn *sql.Conn, p *placement) (err error) {
+	present, err := readTables(ctx, cn)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, id := range sortedIDs(p.tables()) {
+		if hasKey(present, id) {
+			names = append(names, quoteID(id))
+		}
+	}
+	if len(names) == 0 {
+		return nil // somebody has dropped them since an interrupted restore
+	}
+	// A server with GTIDs does not lock tables with and without transactions together. Then only the renaming is one step.
+	if err := execf(ctx, cn, lockTablesSQL, strings.Join(names, " WRITE, ")); err != nil && conn.ErrorNumber(err) != errMixedEngines {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), switchTimeout)
+	defer cancel()
+	defer func() { err = errors.Join(err, exec(ctx, cn, unlockSQL)) }()
+	if !l.placing {
+		if err := l.rename(ctx, cn, p); err != nil {
+			return err
+		}
+	}
+	for _, step := range p.After {
+		if err := l.server.leave(step.Of, step.SQL, step.run(ctx, cn)); err != nil {
+			return err
+		}
+	}
+	return l.server.createEach(ctx, cn, p.Triggers)
+}
+
+func (s step) run(ctx context.Context, cn *sql.Conn) error {
+	if err := exec(ctx, cn, s.SQL); err != nil && conn.ErrorNumber(err) != s.Done {
+		return err
+	}
+	return nil
+}
+
+// rename puts the tables in place. A table goes on counting where the one that it replaces has got to, so that no number is
+// given out twice.
+func (l *Live) rename(ctx context.Context, cn *sql.Conn, p *placement) error {
+	for _, m := range p.Moves {
+		next, err := one[uint64](ctx, cn, counterSQL, m.Former.Database, m.Former.Name)
+		if err != nil {
+			return err
+		}
+		if own, err := one[uint64](ctx, cn, counterSQL, m.Work.Database, m.Work.Name); err != nil {
+			return err
+		} else if next > max(own, 1) {
+			if err := execf(ctx, cn, alterSQL, quoteID(m.Work), fmt.Sprintf(counterClause, next)); err != nil {
+				return err
+			}
+		}
+	}
+	for _, step := range p.Before {
+		if err := step.run(ctx, cn); err != nil {
+			return err
+		}
+	}
+	err := exec(ctx, cn, p.rename())
+	l.placing = conn.ErrorNumber(err) == 0 // without an answer it may have been done
+	return err
+}
+
+// createObjects makes the views, routines and events that the server lacks. One that it has in another form is replaced only on request.
+func (l *Live) createObjects(ctx context.Context, cn *sql.Conn, p *placement) error {
+	s := l.server
+	byKind := map[string][]snapshot.Object{}
+	for _, o := range p.Objects {
+		now, err := showObject(ctx, cn, o)
+		if err != nil {
+			return err
+		}
+		name := fmt.Sprintf("%s %s.%s", o.Kind, o.Database, o.Name)
+		switch {
+		case now == awake(o):
+			continue
+		case now != "" && !p.Part.Replace:
+			s.note(snapshot.Note{Text: name + " stays as it is here; the backup has another form", SQL: strings.ToValidUTF8(inDatabase(o), "?")})
+			continue
+		case now != "":
+			s.note(snapshot.Note{Text: name + " is replaced; this was its form until now", SQL: strings.ToValidUTF8(now, "?")})
+		}
+		byKind[o.Kind] = append(byKind[o.Kind], o)
+	}
+	if err := s.createEach(ctx, cn, slices.Concat(byKind["function"], byKind["procedure"])); err != nil {
+		return err
+	}
+	if err := s.createViews(ctx, cn, byKind["view"]); err != nil {
+		return err
+	}
+	return s.createEach(ctx, cn, byKind["event"])
+}
+
+// noteOrphans tells of rows whose parent is missing, because one of the two tables went back in time and the other did not.
+// The restore is complete without it, so a failure is only noted.
+func (l *Live) noteOrphans(ctx context.Context, cn *sql.Conn, p *placement) {
+	for _, k := range p.keys {
+		switch rows, err := one[int64](ctx, cn, k.orphans()); {
+		case conn.ErrorNumber(err) == errNoSuchTable || conn.ErrorNumber(err) == errUnknownDB: // the plan has a note on it
+		case err != nil:
+			l.server.note(snapshot.Note{Text: fmt.Sprintf("it was not checked that all rows of %s have their parent in %s: %s",
+				k.child, k.parent, err), SQL: k.orphans()})
+		case rows > 0:
+			l.server.note(snapshot.Note{Text: fmt.Sprintf("rows of %s without their parent in %s: %d", k.child, k.parent, rows), SQL: k.orphans()})
+		}
+	}
+}

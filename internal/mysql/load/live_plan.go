@@ -1,0 +1,471 @@
+package load
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// placement is the plan by which filled work tables get into place. One RENAME TABLE decides: before it the server is as it was,
+// and each step after it can be repeated. The plan is stored on the server, so that the next restore can complete it.
+type placement struct {
+	Part      restore.Selection `json:"part"`
+	Databases []string          `json:"databases"` // statements that create those that are missing
+	Moves     []move            `json:"moves"`
+	// Neighbours are the other tables that are locked meanwhile: parents, children, and tables that were renamed by hand.
+	Neighbours []snapshot.TableID `json:"neighbours"`
+	Before     []step             `json:"before"`
+	After      []step             `json:"after"`
+	Triggers   []snapshot.Object  `json:"triggers"`
+	// Objects are views, routines and events. They are made when the tables are unlocked.
+	Objects []snapshot.Object `json:"objects"`
+	Notes   []snapshot.Note   `json:"notes"`
+
+	work map[snapshot.TableID]snapshot.Table // by their names in the backup
+	keys []foreignKey                        // all that have a restored table at one end and another table at the other
+}
+
+// move takes a table from its work database to its place. Kept is the new name of the table that is there, if one is.
+type move struct {
+	Work snapshot.TableID `json:"work"`
+	To   snapshot.TableID `json:"to"`
+	Kept snapshot.TableID `json:"kept,omitzero"`
+	// Former is the table that it takes over from, by its name before the plan, if there is one.
+	Former snapshot.TableID `json:"former,omitzero"`
+}
+
+// step is a statement that changes Of. The error with the number Done means that it was run before.
+type step struct {
+	Of   string `json:"of"`
+	SQL  string `json:"sql"`
+	Done uint16 `json:"done,omitempty"`
+}
+
+// rename is the statement that puts all tables in place.
+func (p *placement) rename() string {
+	var away, in []string
+	for _, m := range p.Moves {
+		if m.Kept.Name != "" {
+			away = append(away, quoteID(m.To)+" TO "+quoteID(m.Kept))
+		}
+		in = append(in, quoteID(m.Work)+" TO "+quoteID(m.To))
+	}
+	return fmt.Sprintf(renameSQL, strings.Join(append(away, in...), ", "))
+}
+
+// planner holds what planPlacement works with.
+type planner struct {
+	*placement
+	job  restore.Job
+	live catalog
+	// restored has the definitions of the job's tables, and triggers their triggers, by the tables' names in the backup.
+	restored map[snapshot.TableID]definition
+	triggers map[snapshot.TableID][]snapshot.Object
+	// successor has the restored table that takes over from a live one. keptAs has the live one's name afterwards.
+	successor, keptAs map[snapshot.TableID]snapshot.TableID
+	given             map[ownedName]bool // names that the plan uses
+}
+
+// planPlacement decides how the job's tables get into a server that has live, or refuses.
+func planPlacement(job restore.Job, part restore.Selection, live catalog, now time.Time) (*placement, error) {
+	p := planner{placement: &placement{Part: part, work: map[snapshot.TableID]snapshot.Table{}}, job: job, live: live,
+		restored: map[snapshot.TableID]definition{}, triggers: map[snapshot.TableID][]snapshot.Object{},
+		successor: map[snapshot.TableID]snapshot.TableID{}, keptAs: map[snapshot.TableID]snapshot.TableID{}, given: map[ownedName]bool{}}
+	if err := p.read(); err != nil {
+		return nil, err
+	}
+	if err := checkFree(sortedIDs(p.restored), part, live.isView); err != nil {
+		return nil, err
+	}
+	p.planMoves(now)
+	if err := p.findRenamed(); err != nil {
+		return nil, err
+	}
+	p.retire()
+	if err := p.repointChildren(); err != nil {
+		return nil, err
+	}
+	for i, t := range job.Schema.Tables {
+		p.planWorkTable(t, p.Moves[i])
+		p.planForeignKeys(t.ID())
+		p.planTriggers(t.ID())
+	}
+	p.planObjects()
+	return p.placement, nil
+}
+
+// checkFree refuses to restore tables to names that are taken, unless the selection replaces tables.
+func checkFree(tables []snapshot.TableID, part restore.Selection, isView map[snapshot.TableID]bool) error {
+	var taken []snapshot.TableID
+	for _, id := range tables {
+		to := part.Destination(id)
+		if view, there := isView[to]; view {
+			return fmt.Errorf("%s is a view here: rename or drop it, or restore the table under another name", to)
+		} else if there && !part.Replace {
+			taken = append(taken, to)
+		}
+	}
+	if len(taken) > 0 {
+		return &restore.ExistsError{Tables: taken}
+	}
+	return nil
+}
+
+// read parses the job's tables and finds their triggers.
+func (p *planner) read() (err error) {
+	for _, t := range p.job.Schema.Tables {
+		if p.restored[t.ID()], err = parseDefinition(t.Create); err != nil {
+			return fmt.Errorf("table %s: %w", t.ID(), err)
+		}
+	}
+	for _, o := range p.job.Schema.Objects {
+		if o.Kind == "trigger" {
+			table, err := tableOfTrigger(o)
+			if err != nil {
+				return err
+			}
+			p.triggers[table] = append(p.triggers[table], o)
+		}
+	}
+	return nil
+}
+
+// planMoves gives each table its work database, and each table that is in its way a new name.
+func (p *planner) planMoves(now time.Time) {
+	work := map[string]string{}
+	for i, d := range p.job.Schema.Databases {
+		work[d.Name] = workDatabase(i + 1)
+		if to := p.Part.Destination(snapshot.TableID{Database: d.Name}).Database; !slices.Contains(p.live.databases, to) {
+			p.Databases = append(p.Databases, databaseAs(d, to))
+		}
+	}
+	taken := maps.Clone(p.live.isView)
+	for _, t := range p.job.Schema.Tables {
+		to := p.Part.Destination(t.ID())
+		m := move{Work: snapshot.TableID{Database: work[t.Database], Name: to.Name}, To: to}
+		if _, there := p.live.isView[to]; there {
+			// The name leaves room for _ibfk_N, which the server appends for the keys that it has named.
+			base := shortened(to.Name, 26) + "_replaced_" + now.UTC().Format("20060102_150405")
+			m.Kept = snapshot.TableID{Database: to.Database, Name: base}
+			for n := 2; hasKey(taken, m.Kept); n++ {
+				m.Kept.Name = fmt.Sprintf("%s_%d", base, n)
+			}
+			m.Former, taken[m.Kept], p.successor[to], p.keptAs[to] = to, false, to, m.Kept
+			p.note(fmt.Sprintf("the former %s is kept as %s, without its foreign keys and triggers. It has what was written after the "+
+				"restored point. Drop it when you no longer need that", to, m.Kept), "DROP TABLE "+quoteID(m.Kept))
+		}
+		p.Moves = append(p.Moves, m)
+	}
+}
+
+// findRenamed finds the tables that somebody has renamed to make room. RENAME TABLE takes along the triggers, the names of the
+// constraints and the children's keys, and by these such a table is known. A name that does not recall the old one may be meant to
+// stay, so that case needs Replace.
+func (p *planner) findRenamed() error {
+	if p.Part.Renames() {
+		return nil
+	}
+	inBackup := map[snapshot.TableID]bool{}
+	for _, t := range slices.Concat(p.job.Schema.Tables, p.job.Others) {
+		inBackup[t.ID()] = true
+	}
+	heirs := map[snapshot.TableID]snapshot.TableID{}
+	for _, id := range sortedIDs(p.restored) {
+		for _, name := range p.namesOf(id) {
+			if o, there := p.live.owners[name]; there {
+				heirs[o.table] = id
+			}
+		}
+	}
+	for _, k := range p.childKeysInBackup() {
+		if now, there := p.liveKey(k); there {
+			heirs[now.parent] = k.parent
+		}
+	}
+	for _, heir := range sortedIDs(heirs) {
+		id := heirs[heir]
+		if inBackup[heir] || !hasKey(p.live.isView, heir) || hasKey(p.live.isView, id) {
+			continue
+		}
+		if !p.Part.Replace && !strings.Contains(heir.Name, id.Name) {
+			return &restore.RenamedError{Table: id, To: heir}
+		}
+		p.successor[heir], p.keptAs[heir], p.Neighbours = id, heir, append(p.Neighbours, heir)
+		p.Moves[slices.IndexFunc(p.Moves, func(m move) bool { return m.To == id })].Former = heir
+		p.note(fmt.Sprintf("%s is the former %s: its foreign keys and triggers are removed, and its children refer to %s again",
+			heir, id, id), "")
+	}
+	return nil
+}
+
+// namesOf returns the names of a restored table's foreign keys, checks and triggers.
+func (p *planner) namesOf(id snapshot.TableID) (names []ownedName) {
+	for _, k := range foreignKeys(id, p.restored[id]) {
+		names = append(names, ownedAs(kindForeignKey, id.Database, k.name))
+	}
+	for _, item := range p.restored[id].items {
+		if m := checkItem.FindStringSubmatch(item); m != nil {
+			names = append(names, ownedAs(kindCheck, id.Database, sqltext.Name(m[1])))
+		}
+	}
+	for _, o := range p.triggers[id] {
+		names = append(names, ownedAs(kindTrigger, id.Database, o.Name))
+	}
+	return names
+}
+
+// childKeysInBackup returns the keys by which tables that are not restored referred to restored ones.
+func (p *planner) childKeysInBackup() (keys []foreignKey) {
+	for _, t := range p.job.Others {
+		d, _ := parseDefinition(t.Create) // one that cannot be read only lacks a note
+		keys = append(keys, slices.DeleteFunc(foreignKeys(t.ID(), d), func(k foreignKey) bool { return !hasKey(p.restored, k.parent) })...)
+	}
+	return keys
+}
+
+// liveKey returns the key that the server's table has on the same columns as k, and preferably to the same parent.
+func (p *planner) liveKey(k foreignKey) (found foreignKey, there bool) {
+	for _, now := range foreignKeys(k.child, p.live.definitions[k.child]) {
+		if slices.Equal(now.columns, k.columns) && (now.parent == k.parent || now.name == k.name) {
+			found, there = now, true
+		}
+	}
+	return found, there
+}
+
+// retire takes foreign keys and triggers from the tables that are replaced. Their keys would go on refusing or cascading changes
+// of the parents, and their names are needed.
+func (p *planner) retire() {
+	for _, id := range sortedIDs(p.keptAs) {
+		kept := p.keptAs[id]
+		for _, k := range foreignKeys(id, p.live.definitions[id]) {
+			p.After = append(p.After, step{Of: "table " + kept.String(), Done: errNothingToDrop,
+				SQL: fmt.Sprintf(alterInPlace, quoteID(kept), "DROP FOREIGN KEY "+sqltext.Identifier(followed(k.name, "_ibfk_", id, kept)))})
+			p.Neighbours = append(p.Neighbours, k.parent)
+			to := p.successor[id]
+			if !slices.ContainsFunc(foreignKeys(to, p.restored[to]), func(b foreignKey) bool { return slices.Equal(b.columns, k.columns) }) {
+				k.child = to
+				p.note(fmt.Sprintf("%s had no foreign key %s at the restored point, and has none now", to, k.name), k.add())
+			}
+		}
+	}
+	byName := func(a, b ownedName) int {
+		return cmp.Or(cmp.Compare(a.database, b.database), cmp.Compare(a.name, b.name))
+	}
+	for _, name := range slices.SortedFunc(maps.Keys(p.live.triggers), byName) {
+		o := p.live.owners[name]
+		to, replaced := p.successor[o.table]
+		if !replaced {
+			continue
+		}
+		p.After = append(p.After, step{Of: "trigger " + name.database + "." + o.name, Done: errNoTrigger,
+			SQL: "DROP TRIGGER " + sqltext.Identifier(name.database, o.name)})
+		now := snapshot.Object{Database: name.database, Name: o.name, Create: p.live.triggers[name]}
+		if _, err := tableOfTrigger(now); err == nil {
+			now = triggerAs(now, o.name, to)
+		}
+		if !slices.ContainsFunc(p.triggers[to], func(b snapshot.Object) bool { return b.Create == now.Create }) {
+			p.note(fmt.Sprintf("trigger %s.%s is dropped: %s did not have it in this form at the restored point", name.database, o.name, to),
+				inDatabase(now))
+		}
+	}
+}
+
+// followed is the name of a constraint after RENAME TABLE: one that begins with the table's name and mark follows it.
+func followed(name, mark string, from, to snapshot.TableID) string {
+	if rest, generated := strings.CutPrefix(name, from.Name+mark); generated {
+		return to.Name + mark + rest
+	}
+	return name
+}
+
+// repointChildren makes the children of replaced tables refer to the restored ones. RENAME TABLE has them follow the old table.
+func (p *planner) repointChildren() error {
+	for _, child := range sortedIDs(p.live.definitions) {
+		if hasKey(p.keptAs, child) {
+			continue
+		}
+		for _, k := range foreignKeys(child, p.live.definitions[child]) {
+			to, replaced := p.successor[k.parent]
+			if !replaced {
+				if !p.Part.Renames() && hasKey(p.restored, k.parent) { // the parent was dropped, and the key finds it again by its name
+					p.keys, p.Neighbours = append(p.keys, k), append(p.Neighbours, child)
+				}
+				continue
+			}
+			for _, column := range k.targets {
+				if !slices.ContainsFunc(p.restored[to].items, func(item string) bool { return strings.HasPrefix(item, column+" ") }) {
+					return fmt.Errorf("foreign key %s of %s refers to the column %s, which %s did not have at that point: "+
+						"drop the key first, or restore the table under another name", k.name, child, column, to)
+				}
+			}
+			// An index that the server made for the key would be built again for the new key. One that was renamed is left alone.
+			changes := []string{"DROP FOREIGN KEY " + sqltext.Identifier(k.name)}
+			for _, item := range p.live.definitions[child].items {
+				if name := keyName(item); name != "" && strings.HasPrefix(item, "KEY "+name+" ("+k.columns[0]) {
+					changes = append(changes, "RENAME INDEX "+name+" TO "+name)
+				}
+			}
+			p.After = append(p.After, step{Of: "table " + child.String(), Done: errNothingToDrop,
+				SQL: fmt.Sprintf(alterInPlace, quoteID(child), strings.Join(changes, ", "))})
+			k.parent = to
+			p.addKey(k)
+		}
+	}
+	for _, k := range p.childKeysInBackup() {
+		if _, there := p.liveKey(k); !there && !p.Part.Renames() && hasKey(p.live.isView, k.child) {
+			p.note(fmt.Sprintf("%s referred to %s at the restored point, and has lost that foreign key since", k.child, k.parent), k.add())
+		}
+	}
+	return nil
+}
+
+func (p *planner) addKey(k foreignKey) {
+	p.After = append(p.After, step{Of: "foreign key " + k.name + " of " + k.child.String(), Done: errKeyNameTaken,
+		SQL: fmt.Sprintf(alterInPlace, quoteID(k.child), k.clause())})
+	p.Neighbours = append(p.Neighbours, k.child, k.parent)
+	if !p.Part.Renames() && hasKey(p.restored, k.child) != hasKey(p.restored, k.parent) {
+		p.keys = append(p.keys, k)
+	}
+}
+
+// freeName returns name for a restored table to use, or one like it if another table has it and stays.
+func (p *planner) freeName(kind string, table snapshot.TableID, name string) string {
+	free := name
+	for n := 2; ; n++ {
+		owned := ownedAs(kind, table.Database, free)
+		if o, there := p.live.owners[owned]; !p.given[owned] && (!there || hasKey(p.keptAs, o.table)) {
+			p.given[owned] = true
+			break
+		}
+		free = fmt.Sprintf("%s_%d", shortened(name, 60), n)
+	}
+	if free != name && !p.Part.Renames() {
+		p.note(fmt.Sprintf("%s %s of %s is named %s, for another table has that name", strings.ToLower(kind), name, table, free), "")
+	}
+	return free
+}
+
+// planWorkTable defines a table in its work database, with checks whose names are free where it goes. A check cannot be added or
+// renamed later without copying the table, so a replaced table gives up one whose name is needed.
+func (p *planner) planWorkTable(t snapshot.Table, m move) {
+	id, d := t.ID(), p.restored[t.ID()].without(isForeignKey)
+	d.head = "CREATE TABLE " + sqltext.Identifier(m.Work.Name)
+	for i, item := range d.items {
+		match := checkItem.FindStringSubmatch(item)
+		if match == nil {
+			continue
+		}
+		name := p.freeName(kindCheck, m.To, shortened(followed(sqltext.Name(match[1]), "_chk_", id, m.To), 64))
+		d.items[i] = "CONSTRAINT " + sqltext.Identifier(name) + " CHECK " + item[len(match[0]):]
+		if o, there := p.live.owners[ownedAs(kindCheck, m.To.Database, name)]; there &&
+			followed(o.name, "_chk_", o.table, p.keptAs[o.table]) == o.name {
+			p.Before = append(p.Before, step{Of: "table " + o.table.String(), Done: errNoCheck,
+				SQL: fmt.Sprintf(alterSQL, quoteID(o.table), "DROP CHECK "+sqltext.Identifier(o.name))})
+		}
+	}
+	t.Database, t.Name, t.Create = m.Work.Database, m.Work.Name, d.String()
+	p.work[id] = t
+}
+
+// planForeignKeys makes a restored table's own keys. A copy under another name gets none to tables in use: it would keep their
+// rows from being deleted, or lose its own with them.
+func (p *planner) planForeignKeys(id snapshot.TableID) {
+	for _, k := range foreignKeys(id, p.restored[id]) {
+		k.child = p.Part.Destination(id)
+		k.name = p.freeName(kindForeignKey, k.child, shortened(followed(k.name, "_ibfk_", id, k.child), 64))
+		switch {
+		case hasKey(p.restored, k.parent):
+			k.parent = p.Part.Destination(k.parent)
+		case p.Part.Renames():
+			p.note(fmt.Sprintf("the copy %s has no foreign key to %s, so that it does not restrict that table", k.child, k.parent), k.add())
+			continue
+		case !hasKey(p.live.isView, k.parent):
+			p.note(fmt.Sprintf("%s refers to %s, which this server does not have: it takes no rows that refer to it until that table is "+
+				"restored too", k.child, k.parent), "")
+		}
+		p.addKey(k)
+	}
+}
+
+// planTriggers makes a restored table's triggers. The copy of a single table gets none, for they would write to tables in use.
+func (p *planner) planTriggers(id snapshot.TableID) {
+	to := p.Part.Destination(id)
+	for _, o := range p.triggers[id] {
+		o = triggerAs(p.moved(o), p.freeName(kindTrigger, to, o.Name), to)
+		if p.Part.As.Name != "" {
+			p.note(fmt.Sprintf("the copy %s has no trigger %s, so that a change of it changes nothing else", to, o.Name), inDatabase(o))
+			continue
+		}
+		o.DatabaseCollation = "" // the database cannot be altered while tables are locked
+		p.Triggers = append(p.Triggers, o)
+	}
+}
+
+// planObjects makes the views, routines and events of the selected databases. The events of a copy are disabled.
+func (p *planner) planObjects() {
+	for _, o := range p.job.Schema.Objects {
+		if o.Kind == "trigger" {
+			continue
+		}
+		if o = p.moved(o); o.Kind == "event" && p.Part.Renames() {
+			o.AtMaster = snapshot.EventDisabled
+			if at := indexUnquoted(o.Create, " PRESERVE ENABLE "); at >= 0 {
+				o.Create = o.Create[:at] + " PRESERVE DISABLE " + o.Create[at+len(" PRESERVE ENABLE "):]
+			}
+			p.note(fmt.Sprintf("event %s.%s of the copy is disabled", o.Database, o.Name), "")
+		} else if o.Asleep && o.AtMaster == snapshot.EventUnknown {
+			o.AtMaster = snapshot.EventDisabled
+			p.note(fmt.Sprintf("the backup does not know whether event %s.%s was enabled: it is restored disabled", o.Database, o.Name),
+				"ALTER EVENT "+sqltext.Identifier(o.Database, o.Name)+" ENABLE")
+		}
+		p.Objects = append(p.Objects, o)
+	}
+}
+
+// moved returns an object as it is in a database that is restored under another name: it refers to that copy. A view reads with
+// its user's privileges, for its definer may have none on the copy.
+func (p *planner) moved(o snapshot.Object) snapshot.Object {
+	if !p.Part.Renames() || p.Part.As.Name != "" {
+		return o
+	}
+	members := map[string]bool{}
+	for _, t := range p.job.Schema.Tables {
+		members[strings.ToLower(t.Name)] = true
+	}
+	for _, other := range p.job.Schema.Objects {
+		members[strings.ToLower(other.Name)] = true
+	}
+	if o.Kind == "view" {
+		o.Create = strings.Replace(o.Create, " SQL SECURITY DEFINER VIEW ", " SQL SECURITY INVOKER VIEW ", 1)
+	}
+	o.Database, o.Create = p.Part.As.Database, requalify(o.Create, o.Database, p.Part.As.Database, members)
+	return o
+}
+
+func (p *planner) note(text, statement string) {
+	p.Notes = append(p.Notes, snapshot.Note{Text: text, SQL: strings.ToValidUTF8(statement, "?")})
+}
+
+// inDatabase is the SQL with which a person creates an object.
+func inDatabase(o snapshot.Object) string {
+	return "USE " + sqltext.Identifier(o.Database) + "; " + o.Create
+}
+
+func hasKey[V any](m map[snapshot.TableID]V, id snapshot.TableID) bool {
+	_, there := m[id]
+	return there
+}
+
+func sortedIDs[V any](m map[snapshot.TableID]V) []snapshot.TableID {
+	return slices.SortedFunc(maps.Keys(m), func(a, b snapshot.TableID) int {
+		return cmp.Or(cmp.Compare(a.Database, b.Database), cmp.Compare(a.Name, b.Name))
+	})
+}

@@ -1,0 +1,173 @@
+package load
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"encoding/hex"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// A portion is the rows of one transaction on a server in use. Other commits wait while it is written to the binary log and
+// acknowledged, so it is small.
+const (
+	portionBytes = 256 << 10
+	portionRows  = 2000
+)
+
+// inPortions gives rows to use, a portion at a time. A portion can be read more than once.
+func inPortions(rows restore.Rows, use func(portion restore.Rows) error) error {
+	var held []byte
+	count := 0
+	flush := func() error {
+		if count == 0 {
+			return nil
+		}
+		err := use(func(yield func(row []byte) error) error { return snapshot.EachRow(held, yield) })
+		held, count = held[:0], 0
+		return err
+	}
+	err := rows(func(row []byte) error {
+		if count == portionRows || len(held)+len(row) > portionBytes {
+			if err := flush(); err != nil {
+				return err
+			}
+		}
+		held, count = snapshot.AppendRow(held, row), count+1
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return flush()
+}
+
+// putPortions inserts rows, or with replace replaces them.
+func (s *Server) putPortions(ctx context.Context, cn *sql.Conn, replace string, t snapshot.Table, rows restore.Rows) error {
+	return s.asComputed(ctx, cn, t, func() error {
+		return inPortions(rows, func(portion restore.Rows) error { return s.infile(ctx, cn, replace, quoteID(t.ID()), t, portion) })
+	})
+}
+
+// deletePortions deletes the rows that have these keys. The keys go through a temporary table, as in Apply.
+func (s *Server) deletePortions(ctx context.Context, cn *sql.Conn, t snapshot.Table, deletes restore.Rows) error {
+	keys, doomed := snapshot.Table{}, sqltext.Identifier(t.Database, "failoverd_doomed_keys")
+	var names, equal []string
+	for _, i := range t.Key {
+		keys.Columns = append(keys.Columns, t.Columns[i])
+		name := sqltext.Identifier(t.Columns[i].Name)
+		names, equal = append(names, name), append(equal, "t."+name+" = k."+name)
+	}
+	if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil { // aliases want one
+		return err
+	}
+	if err := execf(ctx, cn, makeLiveKeysSQL, doomed, strings.Join(names, ", "), quoteID(t.ID())); err != nil {
+		return err
+	}
+	err := inPortions(deletes, func(portion restore.Rows) error {
+		if err := s.infile(ctx, cn, "", doomed, keys, portion); err != nil {
+			return err
+		}
+		if err := execf(ctx, cn, deleteByKeysSQL, doomed, quoteID(t.ID()), sqltext.Identifier(t.KeyName),
+			strings.Join(equal, " AND ")); err != nil {
+			return err
+		}
+		return execf(ctx, cn, emptyKeysSQL, doomed)
+	})
+	if err != nil {
+		return err
+	}
+	return execf(ctx, cn, dropSQL, "TEMPORARY TABLE", doomed)
+}
+
+// insertLines does what LOAD DATA would do with the rows' text, its fields and its SET clause, by one INSERT or REPLACE. LOAD DATA
+// LOCAL needs the setting local_infile, which is not ours to change on a server in use.
+func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set string, f *feed) (
+	result sql.Result, given int64, err error) {
+	verb := "INSERT"
+	if replace != "" {
+		verb = "REPLACE"
+	}
+	columns, values := valuesOf(fields, set)
+	statement := fmt.Appendf(nil, insertSQL, verb, table, strings.Join(columns, ", "))
+	var line []byte
+	err = f.rows(func(row []byte) (err error) {
+		if line, err = f.text.append(line[:0], row); err != nil {
+			return err
+		}
+		if given++; given > 1 {
+			statement = append(statement, ',')
+		}
+		texts := bytes.Split(line[:len(line)-1], []byte{'\t'})
+		for _, v := range values {
+			statement = append(statement, v.before...)
+			if v.field >= 0 {
+				statement = appendLiteral(statement, texts[v.field])
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	if given == 0 {
+		statement = []byte("DO 0")
+	}
+	result, err = cn.ExecContext(ctx, string(statement))
+	return result, given, err
+}
+
+// valuePart is a piece of a row's list of values: a text, and after it the field of that number unless it is negative.
+type valuePart struct {
+	before string
+	field  int
+}
+
+// valuesOf turns the field list and the SET clause of LOAD DATA into the columns of an INSERT and the pattern of its rows.
+func valuesOf(fields, set string) (columns []string, parts []valuePart) {
+	variables := map[string]int{}
+	var values []string
+	for i, field := range splitList(fields) {
+		if !strings.HasPrefix(field, "@") {
+			columns, field = append(columns, field), fmt.Sprintf("@%d", i)
+			values = append(values, field)
+		}
+		variables[field] = i
+	}
+	for _, assignment := range splitList(strings.TrimPrefix(set, " SET ")) {
+		if assignment == "" {
+			continue
+		}
+		end := quotedEnd(assignment, 0)
+		columns, values = append(columns, assignment[:end]), append(values, strings.TrimPrefix(assignment[end:], " = "))
+	}
+	rest := "(" + strings.Join(values, ",") + ")"
+	for at := indexUnquoted(rest, "@"); at >= 0; at = indexUnquoted(rest, "@") {
+		end := at + 1 + strings.IndexFunc(rest[at+1:], func(r rune) bool { return r > 0x7f || !isWordByte(byte(r)) })
+		parts, rest = append(parts, valuePart{rest[:at], variables[rest[at:end]]}), rest[end:]
+	}
+	return columns, append(parts, valuePart{rest, -1})
+}
+
+// unescapes undoes appendEscaped.
+var unescapes = strings.NewReplacer(`\\`, `\`, `\t`, "\t", `\n`, "\n", `\0`, "\x00")
+
+// appendLiteral writes a field of LOAD DATA as a binary string, which the server converts as it would the field. Both have the
+// same escapes. Bytes that are not UTF-8 go in hexadecimal, for the server warns of them in a statement.
+func appendLiteral(dst, field []byte) []byte {
+	switch {
+	case string(field) == `\N`:
+		return append(dst, "NULL"...)
+	case !utf8.Valid(field):
+		dst = hex.AppendEncode(append(dst, "_binary X'"...), []byte(unescapes.Replace(string(field))))
+	default:
+		dst = append(append(dst, "_binary'"...), bytes.ReplaceAll(field, []byte("'"), []byte("''"))...)
+	}
+	return append(dst, '\'')
+}

@@ -1,0 +1,75 @@
+package load
+
+// This file has the statements that only a restore into a server in use sends. All run since 8.0.19.
+
+// workPrefix begins the names of the databases in which tables are filled before they are put in place.
+const workPrefix = "failoverd_undo_"
+
+// What is asked of the server.
+const (
+	// liveSourcesSQL names the sources of a server that replicates, or is read-only and may do so again.
+	liveSourcesSQL = `SELECT CONCAT(IF(c.HOST LIKE '%:%', CONCAT('[', c.HOST, ']'), c.HOST), ':', c.PORT)
+ FROM performance_schema.replication_connection_configuration c
+ JOIN performance_schema.replication_connection_status r USING (CHANNEL_NAME)
+ JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)
+ WHERE c.HOST <> '' AND (@@GLOBAL.read_only OR r.SERVICE_STATE <> 'OFF' OR a.SERVICE_STATE <> 'OFF')`
+	workDatabasesSQL = `SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME REGEXP '^` + workPrefix + `[0-9]+$'`
+	allDatabasesSQL  = `SELECT SCHEMA_NAME FROM information_schema.SCHEMATA`
+	allTablesSQL     = `SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE = 'VIEW' FROM information_schema.TABLES`
+	// ownersSQL lists the things of tables whose names are unique in a database.
+	ownersSQL = `SELECT CONSTRAINT_TYPE, CONSTRAINT_NAME, TABLE_NAME FROM information_schema.TABLE_CONSTRAINTS
+ WHERE TABLE_SCHEMA = ? AND CONSTRAINT_TYPE IN ('FOREIGN KEY', 'CHECK')`
+	triggerOwnersSQL = `SELECT 'TRIGGER', TRIGGER_NAME, EVENT_OBJECT_TABLE FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = ?`
+	referencesSQL    = `SELECT CONSTRAINT_SCHEMA, TABLE_NAME, UNIQUE_CONSTRAINT_SCHEMA, REFERENCED_TABLE_NAME
+ FROM information_schema.REFERENTIAL_CONSTRAINTS`
+	counterSQL    = `SELECT COALESCE(MAX(AUTO_INCREMENT), 0) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
+	showObjectSQL = "SHOW CREATE %s %s"
+	// holdersSQL lists the locks that other sessions have on tables. The event tells a lock from a later one of the same session.
+	holdersSQL = `SELECT l.OBJECT_SCHEMA, l.OBJECT_NAME, t.PROCESSLIST_ID, l.OWNER_EVENT_ID,
+ CONCAT_WS('@', t.PROCESSLIST_USER, t.PROCESSLIST_HOST)
+ FROM performance_schema.metadata_locks l JOIN performance_schema.threads t ON t.THREAD_ID = l.OWNER_THREAD_ID
+ WHERE l.OBJECT_TYPE = 'TABLE' AND l.LOCK_STATUS = 'GRANTED' AND t.PROCESSLIST_ID <> CONNECTION_ID()`
+	// orphansSQL counts rows without a parent. It locks no row, and gives up on a large table.
+	orphansSQL = "SELECT /*+ MAX_EXECUTION_TIME(10000) */ COUNT(*) FROM %s c WHERE %s AND NOT EXISTS (SELECT 1 FROM %s p WHERE %s)"
+)
+
+// The plan is kept on the server, and so on its replicas, for as long as it is carried out.
+const (
+	planTable   = workPrefix + "0.plan"
+	readPlanSQL = `SELECT plan FROM ` + planTable
+	addPlanSQL  = `INSERT INTO ` + planTable + ` VALUES (1, ?)`
+)
+
+var makePlanSQL = []string{
+	`CREATE DATABASE ` + workPrefix + `0`,
+	`CREATE TABLE ` + planTable + ` (id INT NOT NULL PRIMARY KEY, plan LONGTEXT CHARACTER SET utf8mb4 NOT NULL) ENGINE = InnoDB`,
+}
+
+// Rows, and how tables get into place.
+const (
+	insertSQL       = "%s INTO %s (%s) VALUES "
+	makeLiveKeysSQL = `CREATE TEMPORARY TABLE %s ENGINE = InnoDB AS SELECT %s FROM %s LIMIT 0`
+	deleteByKeysSQL = `DELETE t FROM %s k STRAIGHT_JOIN %s t FORCE INDEX (%s) ON %s`
+	emptyKeysSQL    = `DELETE FROM %s`
+	// impatientSQL is the least that the server takes. Others queue behind a session that waits for a table.
+	impatientSQL   = "SET lock_wait_timeout = 1"
+	patientSQL     = "SET lock_wait_timeout = 60"
+	lockTablesSQL  = "LOCK TABLES %s WRITE"
+	unlockSQL      = "UNLOCK TABLES"
+	renameSQL      = "RENAME TABLE %s"
+	alterInPlace   = "ALTER TABLE %s %s, ALGORITHM = INPLACE"
+	replicateDoSQL = "CHANGE REPLICATION FILTER REPLICATE_DO_TABLE = (%s)"
+)
+
+// The server's errors that a restore into a server in use does something about.
+const (
+	errNothingToDrop = 1091
+	errLockWait      = 1205
+	errDeadlock      = 1213
+	errNotThatKind   = 1347
+	errNoTrigger     = 1360
+	errNoEvent       = 1539
+	errMixedEngines  = 1785
+	errKeyNameTaken  = 1826
+	errNoCheck       = 3821
+)

@@ -1,0 +1,300 @@
+package load
+
+import (
+	"context"
+	"database/sql"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/testenv"
+)
+
+// undoing is a server in use, and a snapshot of it.
+type undoing struct {
+	*testenv.Server
+	choice restore.Choice
+	told   chan snapshot.Note
+}
+
+func chosen(t *testing.T, store object.Store, codec *snapshot.Codec) restore.Choice {
+	t.Helper()
+	repository := &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Name: "one", Store: store}}}
+	choice, err := restore.Choose(t.Context(), repository, restore.Wanted{SnapshotOnly: true})
+	require.NoError(t, err)
+	return choice
+}
+
+// shopInUse has orders with a parent, a child, checks and triggers. It takes a snapshot, and then destroys the orders.
+func shopInUse(t *testing.T) undoing {
+	t.Helper()
+	s, _ := servers(t)
+	do(t, s, "CREATE DATABASE a", "CREATE TABLE a.customer (id INT PRIMARY KEY)", "CREATE TABLE a.audit (what VARCHAR(9))",
+		"CREATE TABLE a.orders (id INT AUTO_INCREMENT PRIMARY KEY, c INT, total INT, up INT, CONSTRAINT sane CHECK (total >= 0), "+
+			"CHECK (total < 999), CONSTRAINT fk_customer FOREIGN KEY (c) REFERENCES a.customer (id), FOREIGN KEY (up) REFERENCES a.orders (id))",
+		"CREATE TABLE a.item (id INT PRIMARY KEY, o INT, FOREIGN KEY (o) REFERENCES a.orders (id) ON DELETE CASCADE)",
+		"INSERT INTO a.customer VALUES (1)", "INSERT INTO a.orders VALUES (1, 1, 10, NULL)", "INSERT INTO a.item VALUES (1, 1)",
+		"CREATE TRIGGER a.second AFTER INSERT ON a.orders FOR EACH ROW INSERT INTO a.audit VALUES ('second')",
+		"CREATE TRIGGER a.first AFTER INSERT ON a.orders FOR EACH ROW PRECEDES second INSERT INTO a.audit VALUES ('first')",
+		"CREATE VIEW a.totals AS SELECT SUM(total) AS sum FROM a.orders", "CREATE PROCEDURE a.wipe() DELETE FROM a.audit",
+		"CREATE EVENT a.nightly ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO CALL a.wipe()")
+	codec, err := snapshot.NewCodec()
+	require.NoError(t, err)
+	store := objecttest.NewMemory()
+	take(t, s, store, codec)
+	do(t, s, "UPDATE a.orders SET total = 0", "INSERT INTO a.orders VALUES (7, 1, 70, NULL)", "DELETE FROM a.audit")
+	return undoing{s, chosen(t, store, codec), make(chan snapshot.Note, 100)}
+}
+
+var ordersID = snapshot.TableID{Database: "a", Name: "orders"}
+
+func orders(replace bool) restore.Selection {
+	return restore.Selection{Tables: []snapshot.TableID{ordersID}, Replace: replace}
+}
+
+func (u undoing) open(ctx context.Context, part restore.Selection) (*Live, bool, error) {
+	return OpenLive(ctx, mysql.Config{Addr: u.Addr(), Account: loader}, Options{Workers: 2, Tell: func(n snapshot.Note) { u.told <- n }}, part)
+}
+
+// restore restores a part, and returns the texts of its notes.
+func (u undoing) restore(ctx context.Context, part restore.Selection) (notes string, err error) {
+	live, _, err := u.open(ctx, part)
+	if err != nil {
+		return "", err
+	}
+	defer live.Close()
+	result, err := u.choice.RestorePart(ctx, part, live, nil, restore.Options{Workers: 2})
+	for _, n := range result.Report.Notes {
+		notes += n.Text + "\n"
+	}
+	return notes, err
+}
+
+// ties are the foreign keys and triggers of a database.
+func (u undoing) ties(t *testing.T, database string) []string {
+	t.Helper()
+	all := words(t, u.Server, "SELECT CONCAT(CONSTRAINT_NAME, ': ', TABLE_NAME, ' > ', UNIQUE_CONSTRAINT_SCHEMA, '.', REFERENCED_TABLE_NAME, "+
+		"' ', DELETE_RULE) FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE CONSTRAINT_SCHEMA = '"+database+"'")
+	all = append(all, words(t, u.Server, "SELECT CONCAT(TRIGGER_NAME, ' on ', EVENT_OBJECT_TABLE, ' ', ACTION_ORDER) "+
+		"FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = '"+database+"'")...)
+	slices.Sort(all)
+	return all
+}
+
+// assertWhole checks that the orders are as in the snapshot and in their place, and that nothing is left over.
+func (u undoing) assertWhole(t *testing.T, nextID string) {
+	t.Helper()
+	assert.Equal(t, []string{"first on orders 1", "fk_customer: orders > a.customer NO ACTION", "item_ibfk_1: item > a.orders CASCADE",
+		"orders_ibfk_1: orders > a.orders NO ACTION", "second on orders 2"}, u.ties(t, "a"))
+	assert.Equal(t, []string{"10"}, words(t, u.Server, "SELECT sum FROM a.totals"))
+	assert.Empty(t, words(t, u.Server, "SELECT what FROM a.audit"), "no trigger has fired for a restored row")
+	do(t, u.Server, "INSERT INTO a.orders (c, total) VALUES (1, 20)",
+		"INSERT /*+ SET_VAR(foreign_key_checks = ON) */ INTO a.item SELECT 2, MAX(id) FROM a.orders")
+	assert.Equal(t, []string{nextID}, words(t, u.Server, "SELECT MAX(id) FROM a.orders"))
+	assert.ErrorContains(t, u.Exec(t.Context(), "INSERT INTO a.orders (total) VALUES (-1)"), "'sane'")
+	assert.ErrorContains(t, u.Exec(t.Context(), "INSERT /*+ SET_VAR(foreign_key_checks = ON) */ INTO a.item VALUES (3, 99)"), "1452")
+	assert.Empty(t, words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
+}
+
+func TestARestoredTableReplacesADamagedOneOnRequest(t *testing.T) {
+	u := shopInUse(t)
+	before := words(t, u.Server, executedSQL)
+	_, err := u.restore(t.Context(), orders(false))
+	require.ErrorAs(t, err, new(*restore.ExistsError))
+	assert.Equal(t, before, words(t, u.Server, executedSQL), "a refusal writes nothing")
+
+	do(t, u.Server, "INSERT INTO a.item VALUES (7, 7)", "CREATE TRIGGER a.later BEFORE DELETE ON a.orders FOR EACH ROW SET @x = 1")
+	const index = "SELECT INDEX_ID FROM information_schema.INNODB_INDEXES WHERE NAME = 'o'"
+	childIndex := words(t, u.Server, index)
+	notes, err := u.restore(t.Context(), orders(true))
+	require.NoError(t, err, notes)
+	u.assertWhole(t, "8")
+	assert.Equal(t, childIndex, words(t, u.Server, index), "the child's index is not built again")
+	kept := words(t, u.Server, `SHOW TABLES FROM a LIKE 'orders\_replaced%'`)
+	require.Len(t, kept, 1)
+	assert.Equal(t, []string{"0", "70"}, words(t, u.Server, "SELECT total FROM a."+kept[0]+" ORDER BY id"))
+	assert.Contains(t, notes, "kept as a."+kept[0])
+	assert.Contains(t, notes, "trigger a.later is dropped")
+	assert.Contains(t, notes, "rows of a.item without their parent in a.orders: 1")
+}
+
+func TestARestoredTableTakesOverFromOneThatWasRenamed(t *testing.T) {
+	u := shopInUse(t)
+	do(t, u.Server, "RENAME TABLE a.orders TO a.purchases")
+	_, err := u.restore(t.Context(), orders(false))
+	require.ErrorAs(t, err, new(*restore.RenamedError), "that name may be meant to stay")
+	do(t, u.Server, "RENAME TABLE a.purchases TO a.orders_bad")
+	notes, err := u.restore(t.Context(), orders(false))
+	require.NoError(t, err, notes)
+	u.assertWhole(t, "8")
+}
+
+func TestADroppedTableAndADroppedDatabaseComeBack(t *testing.T) {
+	u := shopInUse(t)
+	do(t, u.Server, "DROP DATABASE a")
+	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"a"}})
+	require.NoError(t, err, notes)
+	u.assertWhole(t, "2")
+	do(t, u.Server, "CALL a.wipe()", "DELETE FROM a.item WHERE id = 2")
+	assert.Equal(t, []string{"ENABLED"}, words(t, u.Server, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'a'"))
+
+	cn, err := u.DB().Conn(t.Context())
+	require.NoError(t, err)
+	defer cn.Close()
+	for _, statement := range []string{"SET foreign_key_checks = 0", "DROP TABLE a.orders", "SET foreign_key_checks = 1"} {
+		require.NoError(t, exec(t.Context(), cn, statement))
+	}
+	notes, err = u.restore(t.Context(), orders(false))
+	require.NoError(t, err, notes)
+	u.assertWhole(t, "2")
+}
+
+func TestACopyUnderAnotherNameLeavesTheOriginalAlone(t *testing.T) {
+	u := shopInUse(t)
+	before, part := u.ties(t, "a"), orders(false)
+	part.As = snapshot.TableID{Database: "a", Name: "then"}
+	notes, err := u.restore(t.Context(), part)
+	require.NoError(t, err, notes)
+	assert.Equal(t, append(before, "then_ibfk_1: then > a.then NO ACTION"), u.ties(t, "a"))
+	assert.Equal(t, []string{"10"}, words(t, u.Server, "SELECT total FROM a.then"))
+
+	notes, err = u.restore(t.Context(), restore.Selection{Databases: []string{"a"}, As: snapshot.TableID{Database: "b"}})
+	require.NoError(t, err, notes)
+	assert.Contains(t, u.ties(t, "b"), "item_ibfk_1: item > b.orders CASCADE")
+	do(t, u.Server, "INSERT INTO b.orders (total) VALUES (1)")
+	assert.Equal(t, []string{"first", "second"}, words(t, u.Server, "SELECT what FROM b.audit"))
+	assert.Empty(t, words(t, u.Server, "SELECT what FROM a.audit"))
+	assert.Equal(t, []string{"11"}, words(t, u.Server, "SELECT sum FROM b.totals"))
+	assert.Equal(t, []string{"DISABLED"}, words(t, u.Server, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'b'"))
+}
+
+func TestALongTransactionIsWaitedForWithoutStallingOthers(t *testing.T) {
+	u := shopInUse(t)
+	long, err := u.DB().BeginTx(t.Context(), nil)
+	require.NoError(t, err)
+	defer long.Rollback()
+	_, err = long.ExecContext(t.Context(), "SELECT 1 FROM a.item")
+	require.NoError(t, err)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	ended := make(chan error, 1)
+	go func() { _, err := u.restore(ctx, orders(true)); ended <- err }()
+	for waiting := false; !waiting; {
+		select {
+		case err := <-ended:
+			require.FailNow(t, "it did not wait", "%v", err)
+		case n := <-u.told:
+			assert.Contains(t, n.Text, "uses a.item in a long statement or transaction")
+			waiting = true
+		case <-time.After(10 * time.Millisecond):
+			require.Empty(t, words(t, u.Server, "SELECT OBJECT_NAME FROM performance_schema.metadata_locks WHERE LOCK_STATUS = 'PENDING' "+
+				"AND OBJECT_SCHEMA = 'a'"), "clients would queue behind it")
+		}
+	}
+	interrupt()
+	require.ErrorIs(t, <-ended, context.Canceled)
+	assert.Equal(t, []string{"70"}, words(t, u.Server, "SELECT sum FROM a.totals"))
+	assert.Empty(t, words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
+}
+
+// killedLive stops as a killed program does: after so many steps that follow the rename, or with a negative number before it.
+type killedLive struct {
+	*Live
+	steps int
+}
+
+func (k killedLive) Finish(ctx context.Context) ([]snapshot.Note, error) {
+	return nil, k.session(ctx, func(cn *sql.Conn) error {
+		p, err := k.plan(ctx, cn)
+		if err == nil {
+			err = k.remember(ctx, cn, p)
+		}
+		if err == nil && k.steps >= 0 {
+			p.After, p.Triggers = p.After[:min(k.steps, len(p.After))], p.Triggers[:max(0, min(1, k.steps-len(p.After)))]
+			err = k.switchTables(ctx, cn, p)
+		}
+		k.placing = true // nothing is cleaned up
+		return err
+	})
+}
+
+func TestAKilledRestoreIsCompletedByTheNext(t *testing.T) {
+	u := shopInUse(t)
+	want := u.ties(t, "a")
+	for _, steps := range []int{-1, 0, 5, 99} {
+		live, _, err := u.open(t.Context(), orders(true))
+		require.NoError(t, err)
+		_, err = u.choice.RestorePart(t.Context(), orders(true), killedLive{live, steps}, nil, restore.Options{})
+		require.NoError(t, err)
+		require.NoError(t, live.Close())
+		require.NotEmpty(t, words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
+
+		live, finished, err := u.open(t.Context(), orders(true))
+		require.NoError(t, err, "after %d steps", steps)
+		require.NoError(t, live.Close())
+		assert.Equal(t, steps >= 0, finished)
+		assert.Equal(t, want, u.ties(t, "a"), "after %d steps", steps)
+	}
+	u.assertWhole(t, "8")
+}
+
+func TestAPartArrivesInSmallTransactionsAndOnlyAtAMaster(t *testing.T) {
+	source, target := servers(t)
+	h := many(t)
+	part := restore.Selection{Tables: []snapshot.TableID{{Database: "d", Name: "many"}}}
+	do(t, target, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '"+strings.Replace(source.Addr(), ":", "', SOURCE_PORT = ", 1),
+		"SET GLOBAL super_read_only = OFF")
+	_, _, err := undoing{Server: target}.open(t.Context(), part)
+	var replica *restore.NotMasterError
+	require.ErrorAs(t, err, &replica)
+	assert.Equal(t, source.Addr(), replica.Source)
+
+	const settings = "SELECT CONCAT(VARIABLE_NAME, SET_TIME) FROM performance_schema.variables_info WHERE SET_TIME IS NOT NULL AND " +
+		"VARIABLE_NAME IN ('local_infile', 'read_only', 'log_bin_trust_function_creators', 'innodb_flush_log_at_trx_commit')"
+	before := words(t, source, settings)
+	live, _, err := undoing{Server: source}.open(t.Context(), part)
+	require.NoError(t, err)
+	defer live.Close()
+	_, err = restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: h.store, Codec: h.codec, Manifest: h.manifest, Target: live,
+		Workers: 2, Reduce: func(job *restore.Job) error { job.Single = true; return nil }})
+	require.NoError(t, err)
+	assert.Equal(t, []string{"29999"}, words(t, source, "SELECT COUNT(*) FROM d.many"))
+	assert.Equal(t, before, words(t, source, settings))
+	assert.Equal(t, []string{"1"}, words(t, source, "SELECT SUBSTRING_INDEX(@@GLOBAL.gtid_executed, '-', -1) + 0 > 70"), "18 MB")
+}
+
+// horrorsSurviveInUse restores the snapshot's databases over the server's own, and compares a new snapshot with it.
+func horrorsSurviveInUse(t *testing.T, s *testenv.Server, store object.Store, codec *snapshot.Codec, want snapshot.Manifest,
+	schema snapshot.Schema) {
+	u := undoing{s, chosen(t, store, codec), make(chan snapshot.Note, 100)}
+	do(t, s, "SET GLOBAL super_read_only = OFF", "SET GLOBAL log_bin_trust_function_creators = ON", "DROP DATABASE horrors")
+	defer do(t, s, "SET GLOBAL log_bin_trust_function_creators = DEFAULT")
+	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"horrors"}})
+	require.NoError(t, err, notes)
+	after, got := take(t, s, objecttest.NewMemory(), codec)
+	assert.Empty(t, restore.CompareSchemas(schema, got))
+	require.Len(t, after.Tables, len(want.Tables))
+	for i, table := range want.Tables {
+		assert.Equal(t, table.Sum, after.Tables[i].Sum, table.TableID.String())
+	}
+}
+
+func TestADatabaseIsRenamedInNamesAlone(t *testing.T) {
+	members := map[string]bool{"orders": true, "shop": true}
+	for statement, want := range map[string]string{
+		"select `shop`.`shop`.`id`, shop.id from shop.Orders": "select `old`.`shop`.`id`, shop.id from `old`.Orders",
+		"SET @a = 'shop.orders' -- it's shop.orders\n":        "SET @a = 'shop.orders' -- it's shop.orders\n",
+		"/* it's */ DELETE FROM shop.orders, myshop.orders":   "/* it's */ DELETE FROM `old`.orders, myshop.orders",
+	} {
+		assert.Equal(t, want, requalify(statement, "shop", "old", members))
+	}
+}

@@ -1,0 +1,116 @@
+package load
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+const (
+	// missingDefinersSQL lists the accounts that objects belong to and that do not exist.
+	missingDefinersSQL = `SELECT d.DEFINER FROM (SELECT DEFINER FROM information_schema.VIEWS
+ UNION SELECT DEFINER FROM information_schema.ROUTINES UNION SELECT DEFINER FROM information_schema.TRIGGERS
+ UNION SELECT DEFINER FROM information_schema.EVENTS) d
+ WHERE NOT EXISTS (SELECT 1 FROM mysql.user WHERE CAST(CONCAT(User, '@', Host) AS BINARY) = CAST(d.DEFINER AS BINARY))`
+	// standInsSQL lists the accounts that standInSQL has made.
+	standInsSQL = `SELECT CONCAT(User, '@', Host) FROM mysql.user WHERE User_attributes->>'$.metadata.failoverd' = 'stand-in' ORDER BY 1`
+	standInSQL  = `CREATE USER IF NOT EXISTS %s IDENTIFIED BY RANDOM PASSWORD ACCOUNT LOCK ATTRIBUTE '{"failoverd": "stand-in"}'`
+	allOfSQL    = "GRANT ALL ON %s.* TO %s"
+	// readAllSQL is for views in databases that a replay creates: a view on a view is only made if the other's definer may read.
+	readAllSQL = "GRANT SELECT, EXECUTE, SHOW VIEW ON *.* TO %s"
+	// The administrator may exist as a stand-in.
+	makeRootSQL   = "CREATE USER IF NOT EXISTS root@localhost IDENTIFIED BY RANDOM PASSWORD"
+	rootLogsInSQL = `ALTER USER root@localhost IDENTIFIED BY ? ACCOUNT UNLOCK ATTRIBUTE '{"failoverd": null}'`
+	allToRootSQL  = "GRANT ALL ON *.* TO root@localhost WITH GRANT OPTION"
+)
+
+// MakeStandIns creates the definers that a server lacks because it was restored without accounts, so that its views, routines and
+// triggers work. coming are those that a replay will need, as user@host. They are locked, may read everything, and may change all
+// databases but the system's. The note names them.
+func MakeStandIns(ctx context.Context, cfg mysql.Config, coming ...string) (notes []snapshot.Note, err error) {
+	err = unlogged(ctx, cfg, func(cn *sql.Conn) error {
+		all, err := makeStandIns(ctx, cn, coming)
+		if len(all) > 0 {
+			notes = []snapshot.Note{{Text: "these definers exist as locked accounts, so that their views, routines and triggers work: " +
+				strings.Join(all, ", ")}}
+		}
+		return err
+	})
+	return notes, err
+}
+
+// makeStandIns returns all stand-ins, the earlier ones too.
+func makeStandIns(ctx context.Context, cn *sql.Conn, coming []string) (all []string, err error) {
+	missing, err := conn.Column[string](ctx, cn, missingDefinersSQL)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range append(missing, coming...) {
+		if err := execf(ctx, cn, standInSQL, accountText(name)); err != nil {
+			return nil, fmt.Errorf("definer %s: %w", name, err)
+		}
+	}
+	if all, err = conn.Column[string](ctx, cn, standInsSQL); err != nil {
+		return nil, err
+	}
+	databases, err := conn.Column[string](ctx, cn, databasesSQL)
+	for _, name := range all {
+		err = errors.Join(err, execf(ctx, cn, readAllSQL, accountText(name)))
+		for _, database := range databases {
+			err = errors.Join(err, execf(ctx, cn, allOfSQL, sqltext.Identifier(database), accountText(name)))
+		}
+	}
+	return all, err
+}
+
+// MakeRoot gives a server without accounts the administrator root@localhost.
+func MakeRoot(ctx context.Context, cfg mysql.Config, password string) error {
+	return unlogged(ctx, cfg, func(cn *sql.Conn) error {
+		return errors.Join(exec(ctx, cn, makeRootSQL), hushed(exec(ctx, cn, rootLogsInSQL, password)), exec(ctx, cn, allToRootSQL))
+	})
+}
+
+// ReplicateOnly makes a temporary server apply the rows of these tables alone, until it stops.
+func ReplicateOnly(ctx context.Context, cfg mysql.Config, tables []snapshot.TableID) error {
+	names := make([]string, len(tables))
+	for i, id := range tables {
+		names[i] = quoteID(id)
+	}
+	return unlogged(ctx, cfg, func(cn *sql.Conn) error { return execf(ctx, cn, replicateDoSQL, strings.Join(names, ", ")) })
+}
+
+// WhileOwn lets the account of a restore write to a server that was made for it, and create any function, for as long as do runs.
+// The server is stopped afterwards, which ends the setting.
+func WhileOwn(ctx context.Context, cfg mysql.Config, do func() error) error {
+	return unlogged(ctx, cfg, func(cn *sql.Conn) error {
+		if err := execf(ctx, cn, setGlobalSQL, "log_bin_trust_function_creators", "ON"); err != nil {
+			return err
+		}
+		return do()
+	})
+}
+
+// unlogged opens a restored server for a session without a binary log, and closes it again.
+func unlogged(ctx context.Context, cfg mysql.Config, do func(cn *sql.Conn) error) error {
+	s, err := New(cfg, Options{})
+	if err != nil {
+		return err
+	}
+	if err := s.connect(ctx); err != nil {
+		return err
+	}
+	err = s.session(ctx, func(cn *sql.Conn) error {
+		if err := s.letIn(ctx, cn); err != nil {
+			return err
+		}
+		return do(cn)
+	})
+	return errors.Join(err, s.Close())
+}

@@ -1,0 +1,18 @@
+package binlog
+
+import "github.com/failoverd/failoverd/internal/snapshot"
+
+// Scope names the objects that somebody wants to know the history of.
+type Scope struct {
+	// Databases count with everything in them, also with what is created later.
+	Databases []string
+	// Tables may also name triggers.
+	Tables []snapshot.TableID
+}
+
+// Omit names what a replay leaves out. The server gets an empty transaction for each such statement, and so its GTID.
+type Omit struct {
+	Accounts, Events bool
+	// Statements are all that are transactions of their own: every definition.
+	Statements bool
+}

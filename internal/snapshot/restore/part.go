@@ -1,0 +1,284 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Workshop makes the temporary server on which the binary log is replayed for a part of a backup.
+type Workshop interface {
+	// Defines reports whether a statement of the history may change a definition in scope, or rows without row events.
+	Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error)
+	// Start returns an empty server. If only is not empty, a replay applies the rows of these tables alone.
+	Start(ctx context.Context, settings map[string]string, only []snapshot.TableID) (TemporaryServer, error)
+}
+
+// TemporaryServer is a server that is restored into, read, and removed by Close.
+type TemporaryServer interface {
+	Server
+	// Read fixes the point at which the server is read.
+	Read(ctx context.Context, workers int) (snapshot.Point, error)
+	Close() error
+}
+
+// The phases of a part's restore that a whole one does not have.
+const (
+	PhaseScan  = "search the binary log"
+	PhaseStart = "start a temporary server"
+	PhaseCopy  = "copy"
+	PhasePlace = "put in place"
+)
+
+// ExistsError means that the server has tables under the names to restore.
+type ExistsError struct{ Tables []snapshot.TableID }
+
+func (e *ExistsError) Error() string {
+	if len(e.Tables) == 1 {
+		return fmt.Sprintf("it has a table %s already", e.Tables[0])
+	}
+	return fmt.Sprintf("it has %d of the tables already, such as %s", len(e.Tables), e.Tables[0])
+}
+
+// RenamedError means that the triggers, constraints or children of a table to restore are now those of another table.
+type RenamedError struct{ Table, To snapshot.TableID }
+
+func (e *RenamedError) Error() string {
+	return fmt.Sprintf("%s seems to have been renamed to %s, which has its triggers, constraints or children", e.Table, e.To)
+}
+
+// NotMasterError means that the server is read-only or a replica. Source is the host:port that it replicates from, if any.
+type NotMasterError struct{ Source string }
+
+func (e *NotMasterError) Error() string {
+	if e.Source == "" {
+		return "it is read-only (super_read_only)"
+	}
+	return "it is a replica of " + e.Source
+}
+
+// ErrIncomplete means that the tables are in place, but a key, a trigger or another object could not be made. The notes name it.
+var ErrIncomplete = errors.New("the tables are restored, but not everything that belongs to them")
+
+// RestorePart restores the selected tables and databases into target, a server that is in use. Without a binary log to replay it
+// loads them straight from the snapshot. Otherwise it restores into a temporary server, and copies from there.
+func (c Choice) RestorePart(ctx context.Context, part Selection, target Target, w Workshop, o Options) (result Result, err error) {
+	if o.Progress == nil {
+		o.Progress = func(Progress) {}
+	}
+	reduce := func(job *Job) error {
+		o.Without.reduce(job)
+		return part.reduce(job)
+	}
+	if c.History == nil || c.History.GTIDs.Empty() {
+		result.GTIDs = c.Manifest.GTIDs.String()
+		result.Report, err = c.load(ctx, target, o, reduce)
+	} else {
+		result, err = c.replayAndCopy(ctx, part, target, w, o, reduce)
+	}
+	if err == nil && slices.ContainsFunc(result.Report.Notes, func(n snapshot.Note) bool { return n.Differs }) {
+		err = ErrIncomplete
+	}
+	return result, err
+}
+
+// RestoreAccounts restores the snapshot's accounts and settings alone into an empty server, which a part then goes into. The
+// server gets none of the snapshot's GTIDs, so that no chain takes it for a whole copy.
+func (c Choice) RestoreAccounts(ctx context.Context, target Target, o Options) error {
+	_, err := c.load(ctx, target, Options{}, func(job *Job) error {
+		job.GTIDs, job.Schema.Databases, job.Schema.Tables, job.Schema.Objects = topology.GTIDSet{}, nil, nil, nil
+		o.Without.reduce(job)
+		return nil
+	})
+	return err
+}
+
+// load loads what reduce leaves of the chosen snapshot.
+func (c Choice) load(ctx context.Context, target Target, o Options, reduce func(*Job) error) (Report, error) {
+	return LoadSnapshot(ctx, LoadRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Target: target, Workers: o.Workers,
+		Reduce: reduce, Progress: o.Progress})
+}
+
+// replayAndCopy brings a temporary server to the wanted point, and copies the part from it.
+func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target, w Workshop, o Options,
+	reduce func(*Job) error) (result Result, err error) {
+	schema, err := c.Schema(ctx)
+	if err != nil {
+		return result, err
+	}
+	o.Progress(Progress{Phase: PhaseScan})
+	needed := part.withAncestors(schema.Tables)
+	redefined, err := w.Defines(ctx, c.History, scopeOf(part, needed, schema))
+	if err != nil {
+		return result, err
+	}
+	job := Job{ID: c.Manifest.ID, Version: c.Manifest.Version, At: c.History.Last, Schema: schema}
+	temporary := Options{Workers: o.Workers, Progress: o.Progress}
+	if !redefined { // the snapshot's definitions still hold, and only the rows of the needed tables count
+		if err := reduce(&job); err != nil {
+			return result, err
+		}
+		for _, t := range needed {
+			temporary.rowsOf = append(temporary.rowsOf, t.ID())
+		}
+	}
+	o.Progress(Progress{Phase: PhaseStart})
+	server, err := w.Start(ctx, schema.Settings, temporary.rowsOf)
+	if err != nil {
+		return result, &TemporaryError{err}
+	}
+	defer func() { err = errors.Join(err, server.Close()) }()
+	if result, err = c.Restore(ctx, server, temporary); err != nil {
+		return result, &TemporaryError{err}
+	}
+	point, err := server.Read(ctx, max(1, o.Workers))
+	if err != nil {
+		return result, &TemporaryError{err}
+	}
+	defer point.Close()
+	now, err := point.Schema(ctx)
+	if err != nil {
+		return result, &TemporaryError{err}
+	}
+	now = withEncryption(now, schema)
+	if redefined {
+		job.Schema.Databases, job.Schema.Tables, job.Schema.Objects = now.Databases, now.Tables, asReplayed(now.Objects)
+		if err := reduce(&job); err != nil {
+			return result, err
+		}
+	} else { // for the counters
+		job.Schema.Tables = slices.DeleteFunc(now.Tables, func(t snapshot.Table) bool { return !part.Has(t.ID()) })
+	}
+	result.Report.Notes = slices.DeleteFunc(result.Report.Notes, func(n snapshot.Note) bool { return !concerns(n, part) })
+	return result, copyPart(ctx, job, point, target, o, &result.Report)
+}
+
+// TemporaryError is a failure on the temporary server. The server to restore into is unchanged.
+type TemporaryError struct{ error }
+
+func (e *TemporaryError) Error() string { return "temporary server: " + e.error.Error() }
+
+// Unwrap returns the cause.
+func (e *TemporaryError) Unwrap() error { return e.error }
+
+// scopeOf returns the names whose definitions a part depends on.
+func scopeOf(part Selection, needed []snapshot.Table, schema snapshot.Schema) binlog.Scope {
+	scope := binlog.Scope{Databases: part.Databases, Tables: slices.Clone(part.Tables)}
+	for _, t := range needed {
+		scope.Tables = append(scope.Tables, t.ID())
+	}
+	for _, o := range schema.Objects {
+		if o.Kind == "trigger" && part.reaches(o.Database) { // DROP TRIGGER does not name its table
+			scope.Tables = append(scope.Tables, snapshot.TableID{Database: o.Database, Name: o.Name})
+		}
+	}
+	return scope
+}
+
+// withEncryption asks for encryption again where the snapshot has it, for a temporary server has no keyring. A table that is
+// new since the snapshot follows its database.
+func withEncryption(now, then snapshot.Schema) snapshot.Schema {
+	const on, off = " ENCRYPTION='Y'", " ENCRYPTION='N'"
+	was := map[snapshot.TableID]bool{}
+	for _, d := range then.Databases {
+		was[snapshot.TableID{Database: d.Name}] = strings.Contains(d.Create, on)
+	}
+	for _, t := range then.Tables {
+		was[t.ID()] = strings.Contains(t.Create, on)
+	}
+	now.Databases, now.Tables = slices.Clone(now.Databases), slices.Clone(now.Tables)
+	for i, d := range now.Databases {
+		if was[snapshot.TableID{Database: d.Name}] {
+			now.Databases[i].Create = strings.Replace(d.Create, off, on, 1)
+		}
+	}
+	for i, t := range now.Tables {
+		encrypted, known := was[t.ID()]
+		if encrypted || !known && was[snapshot.TableID{Database: t.Database}] {
+			// The options follow the line that closes the columns.
+			now.Tables[i].Create = strings.Replace(strings.Replace(t.Create, off, "", 1), "\n) ", "\n)"+on+" ", 1)
+		}
+	}
+	return now
+}
+
+// asReplayed marks the events that the replay made or altered: a replica does not learn whether they are enabled.
+func asReplayed(objects []snapshot.Object) []snapshot.Object {
+	objects = slices.Clone(objects)
+	for i := range objects {
+		if objects[i].Asleep {
+			objects[i].AtMaster = snapshot.EventUnknown
+		}
+	}
+	return objects
+}
+
+// concerns reports whether a note of the temporary server names an object of the part that could not be made there.
+func concerns(n snapshot.Note, part Selection) bool {
+	kind, name, _ := strings.Cut(n.Of, " ")
+	database, _, _ := strings.Cut(name, ".")
+	return kind == "trigger" && part.reaches(database) ||
+		slices.Contains([]string{"view", "function", "procedure", "event"}, kind) && slices.Contains(part.Databases, database)
+}
+
+// copyPart copies the job's tables from point into target, and lets the target finish. It puts what it did into report.
+func copyPart(ctx context.Context, job Job, point snapshot.Point, target Target, o Options, report *Report) error {
+	began := time.Now()
+	if _, err := target.Begin(ctx, job); err != nil {
+		return err
+	}
+	report.Tables, report.Rows, report.Bytes = len(job.Schema.Tables), 0, 0
+	for i, t := range job.Schema.Tables {
+		o.Progress(Progress{Phase: fmt.Sprintf("%s %s", PhaseCopy, t.ID()), Tables: report.Tables, Done: i})
+		rows, bytes, err := copyTable(ctx, t, point, target, max(1, o.Workers))
+		if err != nil {
+			return fmt.Errorf("table %s: %w", t.ID(), err)
+		}
+		report.Rows, report.Bytes = report.Rows+rows, report.Bytes+bytes
+	}
+	copied := time.Now()
+	o.Progress(Progress{Phase: PhasePlace})
+	notes, err := target.Finish(ctx)
+	report.Notes = append(report.Notes, notes...)
+	report.Phases = append(report.Phases, snapshot.Phase{Name: PhaseCopy, Seconds: copied.Sub(began).Seconds()},
+		snapshot.Phase{Name: PhasePlace, Seconds: time.Since(copied).Seconds()})
+	return err
+}
+
+// copyTable creates a table and copies its rows, a range of its key for each worker.
+func copyTable(ctx context.Context, t snapshot.Table, point snapshot.Point, target Target, workers int) (int64, int64, error) {
+	if err := target.Create(ctx, t, point.Estimate(t)); err != nil {
+		return 0, 0, err
+	}
+	ranges, err := point.Ranges(ctx, t, workers)
+	if err != nil {
+		return 0, 0, err
+	}
+	var rows, bytes atomic.Int64
+	group, reading := errgroup.WithContext(ctx)
+	for worker, r := range ranges {
+		group.Go(func() error {
+			return target.Load(reading, t, fmt.Sprintf("range %d", worker), func(yield func(row []byte) error) error {
+				return point.Read(reading, worker, t, r, func(row []byte) error {
+					rows.Add(1)
+					bytes.Add(int64(len(row)))
+					return yield(row)
+				})
+			})
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return 0, 0, err
+	}
+	return rows.Load(), bytes.Load(), errors.Join(point.Done(ctx, t), target.Index(ctx, t))
+}

@@ -1,0 +1,136 @@
+package restore
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// Selection is a part of a backup: single tables and whole databases, and where they go. The zero value selects nothing.
+type Selection struct {
+	Tables    []snapshot.TableID `json:"tables,omitempty"`
+	Databases []string           `json:"databases,omitempty"`
+	// As is the new name of the one selected table, or in its Database alone that of the one selected database.
+	As snapshot.TableID `json:"as,omitzero"`
+	// Replace lets a restored table take the place of one that exists. That one is kept under another name.
+	Replace bool `json:"replace,omitempty"`
+}
+
+// Empty reports whether nothing is selected.
+func (s Selection) Empty() bool { return len(s.Tables)+len(s.Databases) == 0 }
+
+// Renames reports whether the part is restored as a copy under another name.
+func (s Selection) Renames() bool { return s.As.Database != "" }
+
+// Has reports whether a table of the backup is selected.
+func (s Selection) Has(id snapshot.TableID) bool {
+	return slices.Contains(s.Tables, id) || slices.Contains(s.Databases, id.Database)
+}
+
+// Destination returns the name under which a selected table, or an object of a selected database, is restored.
+func (s Selection) Destination(id snapshot.TableID) snapshot.TableID {
+	if s.As.Database != "" {
+		id.Database = s.As.Database
+	}
+	if s.As.Name != "" {
+		id.Name = s.As.Name
+	}
+	return id
+}
+
+// MissingError means that a selected table or database is not in the backup at the wanted point.
+type MissingError struct{ Kind, Name string }
+
+func (e *MissingError) Error() string {
+	return fmt.Sprintf("at that point the backup holds no %s %s", e.Kind, e.Name)
+}
+
+// reduce leaves the selected part in a job. All triggers of its databases stay, for only the target knows their tables.
+func (s Selection) reduce(job *Job) error {
+	all := job.Schema
+	part := snapshot.Schema{Settings: all.Settings}
+	for _, id := range s.Tables {
+		if !slices.ContainsFunc(all.Tables, func(t snapshot.Table) bool { return t.ID() == id }) {
+			return &MissingError{"table", id.String()}
+		}
+	}
+	for _, name := range s.Databases {
+		if !slices.ContainsFunc(all.Databases, func(d snapshot.Database) bool { return d.Name == name }) {
+			return &MissingError{"database", name}
+		}
+	}
+	for _, t := range all.Tables {
+		if s.Has(t.ID()) {
+			part.Tables = append(part.Tables, t)
+		} else {
+			job.Others = append(job.Others, t)
+		}
+	}
+	for _, d := range all.Databases {
+		if s.reaches(d.Name) {
+			part.Databases = append(part.Databases, d)
+		}
+	}
+	for _, o := range all.Objects {
+		if slices.Contains(s.Databases, o.Database) || o.Kind == "trigger" && s.reaches(o.Database) {
+			part.Objects = append(part.Objects, o)
+		}
+	}
+	job.Single, job.Schema = true, part
+	return nil
+}
+
+// reaches reports whether a database is selected, or one of its tables.
+func (s Selection) reaches(database string) bool {
+	return slices.Contains(s.Databases, database) ||
+		slices.ContainsFunc(s.Tables, func(id snapshot.TableID) bool { return id.Database == database })
+}
+
+// references finds the parent of a foreign key in SHOW CREATE TABLE. A match in a comment does no harm: it adds a table.
+var references = regexp.MustCompile(" REFERENCES (?:`((?:[^`]|``)+)`\\.)?`((?:[^`]|``)+)` \\(")
+
+// withAncestors returns the selected tables and all that their foreign keys lead to, directly or not. A replay of the
+// selected tables needs these: it checks rows against them, and before MySQL 9.6 their changes cascade without being logged.
+func (s Selection) withAncestors(tables []snapshot.Table) []snapshot.Table {
+	left := map[snapshot.TableID]snapshot.Table{}
+	var found []snapshot.Table
+	for _, t := range tables {
+		if s.Has(t.ID()) {
+			found = append(found, t)
+		} else {
+			left[t.ID()] = t
+		}
+	}
+	for i := 0; i < len(found); i++ {
+		for _, m := range references.FindAllStringSubmatch(found[i].Create, -1) {
+			id := snapshot.TableID{Database: found[i].Database, Name: strings.ReplaceAll(m[2], "``", "`")}
+			if m[1] != "" {
+				id.Database = strings.ReplaceAll(m[1], "``", "`")
+			}
+			if parent, there := left[id]; there {
+				found = append(found, parent)
+				delete(left, id)
+			}
+		}
+	}
+	return found
+}
+
+// Without names what a restore leaves out, as for a staging server.
+type Without struct{ Accounts, Events bool }
+
+// reduce takes it out of a job. The job's name says so, for an interrupted restore must be resumed with the same choice.
+func (w Without) reduce(job *Job) {
+	if w.Accounts {
+		job.ID += " without accounts"
+		job.Schema.Accounts, job.WithoutAccounts = nil, true
+		delete(job.Schema.Settings, "mandatory_roles")
+	}
+	if w.Events {
+		job.ID += " without events"
+		job.Schema.Objects = slices.DeleteFunc(job.Schema.Objects, func(o snapshot.Object) bool { return o.Kind == "event" })
+	}
+}
