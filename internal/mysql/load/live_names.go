@@ -9,9 +9,6 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// shownName matches a name as SHOW CREATE writes it.
-const shownName = "`(?:[^`]|``)+`"
-
 // foreignKey is a foreign key as SHOW CREATE TABLE has it.
 type foreignKey struct {
 	name             string
@@ -21,7 +18,7 @@ type foreignKey struct {
 }
 
 var foreignKeyItem = regexp.MustCompile(fmt.Sprintf(
-	`(?s)^CONSTRAINT (%[1]s) FOREIGN KEY \(((?:%[1]s|, )+)\) REFERENCES (?:(%[1]s)\.)?(%[1]s) \(((?:%[1]s|, )+)\)(.*)$`, shownName))
+	`(?s)^CONSTRAINT (%[1]s) FOREIGN KEY \(((?:%[1]s|, )+)\) REFERENCES (?:(%[1]s)\.)?(%[1]s) \(((?:%[1]s|, )+)\)(.*)$`, quotedName))
 
 // foreignKeys returns the foreign keys in the definition of a table.
 func foreignKeys(table snapshot.TableID, d definition) (keys []foreignKey) {
@@ -57,11 +54,11 @@ func (k foreignKey) orphans() string {
 	return fmt.Sprintf(orphansSQL, quoteID(k.child), strings.Join(given, " AND "), quoteID(k.parent), strings.Join(equal, " AND "))
 }
 
-var checkItem = regexp.MustCompile("^CONSTRAINT (" + shownName + ") CHECK ")
+var checkItem = regexp.MustCompile("^CONSTRAINT (" + quotedName + ") CHECK ")
 
 // triggerHead matches the beginning of a trigger, which the server writes in one form however it was created.
 var triggerHead = regexp.MustCompile(fmt.Sprintf("(?s)^(CREATE .*?TRIGGER )(%[1]s)( (?:BEFORE|AFTER) [A-Z]+ ON )(%[1]s)( FOR EACH ROW.*)$",
-	shownName))
+	quotedName))
 
 // tableOfTrigger returns the table that a trigger is on.
 func tableOfTrigger(o snapshot.Object) (snapshot.TableID, error) {
