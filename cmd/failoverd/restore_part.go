@@ -115,7 +115,7 @@ func explainPartError(ctx context.Context, err error, product string, r restoreF
 		e.hint = "nothing was changed. --replace moves them to the restored table; --as NAME restores a copy and leaves them"
 	case isNotMaster:
 		e.hint = fmt.Sprintf("repeat the command with the master in --into, and its replicas get the tables from there. "+
-			"\"failoverd status %s\" names it", product)
+			"\"failoverd topology %s\" names it", product)
 		if notMaster.Source != "" {
 			e.hint += ". If this server replicates from the master itself, that is --into " + notMaster.Source
 		}
