@@ -106,6 +106,20 @@ func TestAnEmptyOrQuarantinedServerBeginsNoTimeline(t *testing.T) {
 	assert.Equal(t, uint64(1), l.requireRestored(restore.Wanted{}, l.history).Timeline.Number)
 }
 
+func TestWhatANewChainLostBeforeItsFirstBackupIsNotRestored(t *testing.T) {
+	l := lived(t)
+	l.failover(0)
+	l.failover(0)
+	l.settle()
+	l.restored(len(l.history), true)
+	l.write(2)
+	lost := l.history[len(l.history)-1]
+	l.history = l.history[:len(l.history)-1]
+	l.chain = binlog.Chain{Watched: true, Epoch: 2, Wait: "it is quarantined"}
+	l.ship()
+	assert.ErrorContains(t, l.refusal(restore.Wanted{ToGTIDs: setOf(l.history).Union(lost.gtid)}), "does not hold")
+}
+
 func TestARestoreDoesNotPassOverAGap(t *testing.T) {
 	l := lived(t)
 	whole := l.history

@@ -43,8 +43,8 @@ func (c Chain) cutsOf(t snapshot.Timeline) []snapshot.Cut {
 	})
 }
 
-// ErrUndecided says that a server lacks a part of the backups, and it is too early to tell whether it is on another timeline.
-var ErrUndecided = errors.New("the server lacks transactions that are in the backups")
+// ErrUndecided says that a server does not continue the backups, and it is too early to tell whether it is on another timeline.
+var ErrUndecided = errors.New("the server does not continue the stored backups")
 
 // whyFork says why the server's history is not that of the timeline, or "" if it is. reused says that the server has another
 // transaction under the GTID of the tip.
@@ -58,19 +58,20 @@ func whyFork(h head, server State, chain Chain, reused bool) (string, error) {
 	case reused:
 		why = fmt.Sprintf("the server has another transaction as %s", h.tip.GTID)
 	case chain.Contradicts(h.Timeline, h.epoch):
-		return "the watchers are new", nil
+		why = "the watchers are new"
 	case len(h.servers) > 0 && !slices.Contains(h.servers, server.UUID) && server.Master != "" && !promoted &&
-		!h.gtids.Empty() && h.gtids.OfServer(server.Master).Empty() && chain.Wait == "":
-		return fmt.Sprintf("%s is the master without a promotion, as after a restore", server.Master), nil
+		!h.gtids.Empty() && h.gtids.OfServer(server.Master).Empty():
+		why = fmt.Sprintf("%s is the master without a promotion, as after a restore", server.Master)
 	default:
 		return "", nil
 	}
 	undecided := func(reason string) (string, error) { return "", fmt.Errorf("%w (%s): %s", ErrUndecided, why, reason) }
 	switch replica := server.Master != server.UUID; {
-	case server.Executed.Empty():
-		return undecided("it is empty. Restore it, or use another store")
 	case chain.Wait != "":
 		return undecided(chain.Wait)
+	case lost.Empty() && !reused: // the new timeline gives up nothing
+	case server.Executed.Empty():
+		return undecided("it is empty. Restore it, or use another store")
 	case chain.Epoch != 0 && !replica:
 		return undecided("it does not replicate")
 	case replica && h.gtids.Contains(server.Executed) && server.Fresh.IsZero() && !reused:
