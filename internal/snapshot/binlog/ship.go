@@ -167,7 +167,10 @@ func (s *shipper) goOn(ctx context.Context, from *shelf) (bool, error) {
 func (s *shipper) event(ctx context.Context, e Event) error {
 	if e.Format {
 		s.format = append([]byte(nil), e.Raw...)
-		return nil
+		if len(s.next.Events) == 0 {
+			return nil
+		}
+		return s.close(ctx) // a segment has one format, and the next file may have another
 	}
 	if len(s.next.Events) == 0 {
 		if s.format == nil {
