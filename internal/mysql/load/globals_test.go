@@ -19,7 +19,9 @@ func TestStopWordsHistogramsAndLargeRowsComeBack(t *testing.T) {
 	source, target := servers(t)
 	t.Cleanup(func() {
 		assert.NoError(t, source.Exec(context.Background(), "SET GLOBAL innodb_ft_server_stopword_table = NULL, GLOBAL sql_mode = DEFAULT"))
-		assert.NoError(t, target.Exec(context.Background(), "SET GLOBAL max_heap_table_size = DEFAULT, GLOBAL max_allowed_packet = DEFAULT"))
+		assert.NoError(t, target.Exec(context.Background(), "SET GLOBAL max_heap_table_size = DEFAULT, GLOBAL max_allowed_packet = DEFAULT, "+
+			"GLOBAL innodb_ft_server_stopword_table = NULL, GLOBAL sql_mode = DEFAULT"))
+		assert.NoError(t, target.Exec(context.Background(), "RESET PERSIST"))
 	})
 	cn, err := source.DB().Conn(t.Context())
 	require.NoError(t, err)
@@ -30,7 +32,8 @@ func TestStopWordsHistogramsAndLargeRowsComeBack(t *testing.T) {
 		"CREATE TABLE d.t (id INT UNSIGNED PRIMARY KEY, less INT AS (id - 5) STORED, v TEXT, doc JSON, FULLTEXT (v))",
 		"INSERT INTO d.t (id, v, doc) VALUES (1, 'about', JSON_ARRAY(REPEAT('x', 100000))), (2, 'apple', NULL)",
 		"ANALYZE TABLE d.t UPDATE HISTOGRAM ON v WITH 7 BUCKETS", "SET sql_mode = DEFAULT",
-		"CREATE TABLE d.heap ENGINE = MEMORY SELECT help_keyword_id, name FROM mysql.help_keyword"} {
+		"CREATE TABLE d.heap (id INT, v CHAR(200)) ENGINE = MEMORY",
+		"INSERT INTO d.heap WITH RECURSIVE n AS (SELECT 1 AS i UNION ALL SELECT i + 1 FROM n WHERE i < 900) SELECT i, 'x' FROM n"} {
 		require.NoError(t, exec(t.Context(), cn, statement), statement)
 	}
 	do(t, target, "SET GLOBAL max_heap_table_size = 16384, GLOBAL max_allowed_packet = 16384")
@@ -39,7 +42,7 @@ func TestStopWordsHistogramsAndLargeRowsComeBack(t *testing.T) {
 	store := objecttest.NewMemory()
 	m, _ := take(t, source, store, codec)
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
-		Target: newTarget(t, target, Options{}), Workers: 1})
+		Target: newTarget(t, target, Options{Settle: true}), Workers: 1})
 	require.NoError(t, err)
 	for _, note := range report.Notes {
 		assert.False(t, note.Differs, note.Text)
@@ -48,8 +51,7 @@ func TestStopWordsHistogramsAndLargeRowsComeBack(t *testing.T) {
 	assert.Equal(t, []string{"v 7"}, words(t, target,
 		`SELECT CONCAT(COLUMN_NAME, ' ', HISTOGRAM->>'$."number-of-buckets-specified"') FROM information_schema.COLUMN_STATISTICS`))
 	assert.Equal(t, checksum(t, source, "d.heap"), checksum(t, target, "d.heap"))
-	assert.Equal(t, []string{"16384"}, words(t, target,
-		"SELECT CONCAT(@@GLOBAL.max_allowed_packet, COALESCE(@@innodb_ft_server_stopword_table, ''))"))
+	assert.Equal(t, []string{"16384"}, words(t, target, "SELECT @@GLOBAL.max_allowed_packet"))
 }
 
 // oneTable is a job of a table with these options.

@@ -3,15 +3,25 @@ package load
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 // makeHistograms computes a table's histograms from its restored rows. One that cannot be made is noted.
-func (s *Server) makeHistograms(ctx context.Context, cn *sql.Conn, t snapshot.Table) error {
+func (s *Server) makeHistograms(ctx context.Context, cn *sql.Conn, t snapshot.Table) (err error) {
+	if len(t.Histograms) > 0 && s.opts.Settle {
+		// MySQL makes none under read_only, whoever asks. Only a server that nobody else uses is opened for that.
+		before, _, opening := variables.Change(ctx, cn, []variables.Setting{{Name: "read_only", Value: "OFF"}})
+		defer func() { err = errors.Join(err, variables.PutBack(ctx, cn, before)) }()
+		if opening != nil {
+			return opening
+		}
+	}
 	for _, h := range t.Histograms {
 		statement := fmt.Sprintf(histogramSQL, quoteID(t.ID()), sqltext.Identifier(h.Column), h.Buckets)
 		if h.AutoUpdate {
