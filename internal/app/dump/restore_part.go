@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 
@@ -122,18 +121,13 @@ func (workshop) Defines(ctx context.Context, h *binlog.History, scope binlog.Sco
 }
 
 // Start implements restore.Workshop.
-func (w workshop) Start(ctx context.Context, settings map[string]string, only []snapshot.TableID) (restore.TemporaryServer, error) {
+func (w workshop) Start(ctx context.Context, settings map[string]string) (restore.TemporaryServer, error) {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(w.dir), 0o700), os.Mkdir(w.dir, 0o700)); err != nil {
 		return nil, err
 	}
 	server, err := scratch.New(ctx, scratch.Options{Dir: w.dir, Mysqld: w.mysqld, Settings: settings})
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(w.dir))
-	}
-	if len(only) > 0 {
-		if err := load.ReplicateOnly(ctx, server.Config(), only); err != nil {
-			return nil, errors.Join(fmt.Errorf("set the replication filter: %w", err), server.Remove())
-		}
 	}
 	return temporaryServer{RestoreServer(server.Config(), load.Options{Workers: w.workers, Settle: true}), server}, nil
 }

@@ -2,12 +2,15 @@ package changes
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
@@ -52,12 +55,11 @@ var (
 )
 
 func (o *omitter) omits(statement string) bool {
-	if o.omit == (binlog.Omit{}) {
-		return false
+	if len(o.omit.AllButRowsOf) > 0 || !o.omit.Accounts && !o.omit.Events {
+		return len(o.omit.AllButRowsOf) > 0
 	}
 	statement = comments.ReplaceAllString(withoutComments(statement), " ")
-	return o.omit.Statements || o.omit.Accounts && accountStatement.MatchString(statement) ||
-		o.omit.Events && eventStatement.MatchString(statement)
+	return o.omit.Accounts && accountStatement.MatchString(statement) || o.omit.Events && eventStatement.MatchString(statement)
 }
 
 // ofGrantTable reports whether an event maps or changes a table of accounts, as after UPDATE mysql.user. Both kinds begin with the
@@ -75,6 +77,18 @@ func (o *omitter) ofGrantTable(raw []byte) bool {
 		return len(body) > 8 && slices.Contains(o.grantTables, string(body[:6]))
 	}
 	return false
+}
+
+// startStatements start a replay. The server leaves out the rows of other tables itself, also within compressed transactions.
+func startStatements(omit binlog.Omit) []string {
+	if len(omit.AllButRowsOf) == 0 {
+		return []string{noFiltersSQL, startReplicaSQL}
+	}
+	names := make([]string, len(omit.AllButRowsOf))
+	for i, id := range omit.AllButRowsOf {
+		names[i] = sqltext.Identifier(id.Database, id.Name)
+	}
+	return []string{noFiltersSQL, fmt.Sprintf(onlyTablesSQL, strings.Join(names, ", ")), startReplicaSQL}
 }
 
 // queryLike returns a query event with the time and the origin of another one, and without a database or variables.

@@ -119,7 +119,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := r.exec(ctx, noFiltersSQL, startReplicaSQL); err != nil {
+	if err := r.exec(ctx, startStatements(r.History.Omit)...); err != nil {
 		return err
 	}
 	return r.watch(ctx)

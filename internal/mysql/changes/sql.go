@@ -22,6 +22,7 @@ FROM performance_schema.replication_connection_configuration JOIN performance_sc
 	// noFiltersSQL takes the server's own filters from the link, for they would leave transactions out without a word.
 	noFiltersSQL = `CHANGE REPLICATION FILTER REPLICATE_DO_DB = (), REPLICATE_IGNORE_DB = (), REPLICATE_DO_TABLE = (),
  REPLICATE_IGNORE_TABLE = (), REPLICATE_WILD_DO_TABLE = (), REPLICATE_WILD_IGNORE_TABLE = (), REPLICATE_REWRITE_DB = () FOR CHANNEL ''`
+	onlyTablesSQL   = `CHANGE REPLICATION FILTER REPLICATE_DO_TABLE = (%s) FOR CHANNEL ''`
 	ignoreTablesSQL = `CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (%s) FOR CHANNEL ''`
 	startReplicaSQL = `START REPLICA`
 	startApplierSQL = `START REPLICA SQL_THREAD`

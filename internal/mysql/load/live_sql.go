@@ -52,13 +52,12 @@ const (
 	deleteByKeysSQL = `DELETE t FROM %s k STRAIGHT_JOIN %s t FORCE INDEX (%s) ON %s`
 	emptyKeysSQL    = `DELETE FROM %s`
 	// impatientSQL is the least that the server takes. Others queue behind a session that waits for a table.
-	impatientSQL   = "SET lock_wait_timeout = 1"
-	patientSQL     = "SET lock_wait_timeout = 60"
-	lockTablesSQL  = "LOCK TABLES %s WRITE"
-	unlockSQL      = "UNLOCK TABLES"
-	renameSQL      = "RENAME TABLE %s"
-	alterInPlace   = "ALTER TABLE %s %s, ALGORITHM = INPLACE"
-	replicateDoSQL = "CHANGE REPLICATION FILTER REPLICATE_DO_TABLE = (%s)"
+	impatientSQL  = "SET lock_wait_timeout = 1"
+	patientSQL    = "SET lock_wait_timeout = 60"
+	lockTablesSQL = "LOCK TABLES %s WRITE"
+	unlockSQL     = "UNLOCK TABLES"
+	renameSQL     = "RENAME TABLE %s"
+	alterInPlace  = "ALTER TABLE %s %s, ALGORITHM = INPLACE"
 )
 
 // The server's errors that a restore into a server in use does something about.

@@ -77,15 +77,6 @@ func MakeRoot(ctx context.Context, cfg mysql.Config, password string) error {
 	})
 }
 
-// ReplicateOnly makes a temporary server apply the rows of these tables alone, until it stops.
-func ReplicateOnly(ctx context.Context, cfg mysql.Config, tables []snapshot.TableID) error {
-	names := make([]string, len(tables))
-	for i, id := range tables {
-		names[i] = quoteID(id)
-	}
-	return unlogged(ctx, cfg, func(cn *sql.Conn) error { return execf(ctx, cn, replicateDoSQL, strings.Join(names, ", ")) })
-}
-
 // WhileOwn lets the account of a restore write to a server that was made for it, and create any function, for as long as do runs.
 // The server is stopped afterwards, which ends the setting.
 func WhileOwn(ctx context.Context, cfg mysql.Config, do func() error) error {

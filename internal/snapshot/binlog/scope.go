@@ -13,6 +13,6 @@ type Scope struct {
 // Omit names what a replay leaves out. The server gets an empty transaction for each such statement, and so its GTID.
 type Omit struct {
 	Accounts, Events bool
-	// Statements are all that are transactions of their own: every definition.
-	Statements bool
+	// AllButRowsOf, unless it is empty, leaves out every definition, and the rows of all other tables.
+	AllButRowsOf []snapshot.TableID
 }

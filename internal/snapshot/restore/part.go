@@ -20,8 +20,8 @@ import (
 type Workshop interface {
 	// Defines reports whether a statement of the history may change a definition in scope, or rows without row events.
 	Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error)
-	// Start returns an empty server. If only is not empty, a replay applies the rows of these tables alone.
-	Start(ctx context.Context, settings map[string]string, only []snapshot.TableID) (TemporaryServer, error)
+	// Start returns an empty server.
+	Start(ctx context.Context, settings map[string]string) (TemporaryServer, error)
 }
 
 // TemporaryServer is a server that is restored into, read, and removed by Close.
@@ -133,7 +133,7 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 		}
 	}
 	o.Progress(Progress{Phase: PhaseStart})
-	server, err := w.Start(ctx, schema.Settings, temporary.rowsOf)
+	server, err := w.Start(ctx, schema.Settings)
 	if err != nil {
 		return result, &TemporaryError{err}
 	}

@@ -91,7 +91,7 @@ func (c Choice) Restore(ctx context.Context, server Server, o Options) (result R
 		return result, nil
 	}
 	history := *c.History
-	history.Omit = binlog.Omit{Accounts: o.Without.Accounts, Events: o.Without.Events, Statements: len(o.rowsOf) > 0}
+	history.Omit = binlog.Omit{Accounts: o.Without.Accounts, Events: o.Without.Events, AllButRowsOf: o.rowsOf}
 	c.History = &history
 	if err := c.replay(ctx, server, target, o, &result); err != nil {
 		return result, &ReplayError{err}
