@@ -11,7 +11,8 @@ SEEDS   ?= 10000
 FIRST   ?= 1
 MODE    ?= safety
 RUNS    ?= 10
-ROWS    ?= 4000000
+ROWS    ?= 2000000
+GB      ?= 0.5,5
 FOLLOWERS ?= 50
 KILLS   ?= 5
 SEED    ?= 1
@@ -129,8 +130,8 @@ bench-scale: BUSY = false
 bench-scale: build ## what CHAINS=n,m chains cost the watchers; SLOWER=k slows their clocks, BUSY=true loads a core
 	@$(GO) run ./testenv/benchscale -chains $(CHAINS) -slower $(SLOWER) -busy=$(BUSY)
 
-bench-snapshot: ## a backup beside mysqldump | zstd -1 and mydumper, on ROWS=n rows
-	@$(GO) run ./testenv/benchsnapshot -rows $(ROWS)
+bench-snapshot: build ## backups and restores at GB=0.5,5; ONLY=growth, memory or tools (mysqldump and mydumper, on ROWS=n rows)
+	@$(GO) run ./testenv/benchsnapshot -failoverd $(BIN) -gb $(GB) -rows $(ROWS) $(if $(ONLY),-only $(ONLY))
 
 bench-proxy: build ## the proxy of failoverd follow beside HAProxy
 	@$(GO) run ./testenv/benchproxy

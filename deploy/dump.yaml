@@ -42,6 +42,9 @@ bytesPerSecond: 0       # what is read of the server; 0 is no bound
 retention: {all: 24h, hourly: 168h, daily: 720h}
 ship: {every: 5s, bytes: 16777216}   # what is lost when everything is
 
+# A large server is restored faster from a physical base. While one is taken, dir holds a copy of all its files.
+# base: {every: 24h, dir: /var/lib/failoverd-dump/base}
+
 # A restore drill runs once a week, on a temporary server in dir.
 drill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
 # Everything is read again, at the server and in the stores.

@@ -19,17 +19,21 @@ import (
 
 func (c *cli) backupRunCommand() *cobra.Command {
 	var path string
-	var checkOnly, once bool
+	var checkOnly, once, base bool
 	cmd := &cobra.Command{
 		Use:   "run --config FILE",
 		Short: "Run the dump service, which backs up a product to object stores",
 		Long: `Runs beside the dump slave of a product. It takes a snapshot every 15 minutes, ships the
 binary log within seconds for point-in-time recovery, runs restore drills if they are
 configured, and prunes expired backups. It reports to the watchers, and "failoverd status"
-shows its state. A failover interrupts a running snapshot. Only drills write to this
-machine's disks.`,
+shows its state. A failover interrupts a running snapshot. Only drills and physical bases
+write to this machine's disks.
+
+With base.dir in the configuration it can take physical bases by MySQL's CLONE, from which
+a large server is restored faster: every base.every, and when it gets SIGUSR1.`,
 		Example: `  failoverd backup run --check
-  failoverd backup run --once                # one snapshot now, also while the service is down`,
+  failoverd backup run --once                # one snapshot now, also while the service is down
+  failoverd backup run --once --base         # one physical base now`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if checkOnly {
@@ -40,6 +44,9 @@ machine's disks.`,
 			cfg, err := config.LoadDump(path)
 			if err != nil {
 				return usageError(err)
+			}
+			if base && (!once || cfg.Base.Dir == "") {
+				return usagef("--base needs --once, and base.dir in %s: a directory with room for all of the server's files", path)
 			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM)
 			defer stop()
@@ -57,9 +64,13 @@ machine's disks.`,
 			if err != nil {
 				return err
 			}
+			if base {
+				return c.baseOnce(ctx, service)
+			}
 			if once {
 				return c.dumpOnce(ctx, service)
 			}
+			orderBases(ctx, service)
 			setup.Log.Info("dump service started", "product", cfg.Product, "server", cfg.Server.Name, "version", buildVersion(), "every", cfg.Every)
 			_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // without systemd it does nothing
 			service.Run(ctx)
@@ -71,6 +82,7 @@ machine's disks.`,
 	f.StringVarP(&path, "config", "c", defaultDumpConfig, "configuration `file`")
 	f.BoolVar(&checkOnly, "check", false, "test the server, the account's privileges, the stores and a server for drills, then exit")
 	f.BoolVar(&once, "once", false, "take one snapshot, store it in all stores, then exit")
+	f.BoolVar(&base, "base", false, "with --once, take a physical base instead of a snapshot")
 	return cmd
 }
 

@@ -115,8 +115,10 @@ func (c *cli) printDrill(r snapshot.DrillReport, output format) error {
 func restoreText(p restore.Progress) string {
 	text := p.Phase
 	if p.Total > 0 {
-		text += fmt.Sprintf(": %s of %s (%d %%), %d of %d tables", console.Size(p.Bytes), console.Size(p.Total), p.Bytes*100/max(p.Total, 1),
-			p.Done, p.Tables)
+		text += fmt.Sprintf(": %s of %s (%d %%)", console.Size(p.Bytes), console.Size(p.Total), p.Bytes*100/max(p.Total, 1))
+	}
+	if p.Total > 0 && p.Tables > 0 {
+		text += fmt.Sprintf(", %d of %d tables", p.Done, p.Tables)
 	}
 	if p.Rate > 0 {
 		text += fmt.Sprintf(", %s/s", console.Size(int64(p.Rate)))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -24,6 +25,8 @@ needs only the stores: no other server and no watcher.
 directory and leaves it stopped; start it with the my.cnf there. Both are left read-only
 with gtid_purged set, so that they can join the chain or become its first master.
 
+--new takes a physical base where there is one and that is faster, and says why.
+
 The account for --into needs root's privileges: GRANT ALL ON *.* and GRANT PROXY ON ''@'',
 both WITH GRANT OPTION, so that it can create every account of the snapshot.
 
@@ -40,6 +43,7 @@ snapshot.
   failoverd backup restore shop --new /srv/shop --store s3://example-backups/shop?region=eu-central-1`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			r.workersGiven = cmd.Flags().Changed("workers")
 			if err := r.parse(); err != nil {
 				return usageError(err)
 			}
@@ -66,6 +70,7 @@ snapshot.
 	r.accountFlags(cmd)
 	f.StringVar(&r.mysqld, "mysqld", "",
 		"the `program` for --new and a temporary server (the configuration's, else FAILOVERD_MYSQLD, else the one on PATH)")
+	f.StringVar(&r.method, "method", "auto", "for --new, the `kind` of snapshot: physical, logical, or auto for the faster one")
 	cmd.MarkFlagsMutuallyExclusive("into", "new")
 	cmd.MarkFlagsOneRequired("into", "new")
 	cmd.MarkFlagsMutuallyExclusive("to-time", "to-gtid", "before")
@@ -81,7 +86,7 @@ func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags)
 		return done, err
 	}
 	if cfg != nil && r.mysqld == "" {
-		r.mysqld = cfg.Drill.Mysqld
+		r.mysqld = cmp.Or(cfg.Drill.Mysqld, cfg.Base.Mysqld)
 	}
 	if cfg != nil && r.part.tempDir == "" {
 		r.part.tempDir = cfg.Drill.Dir
@@ -93,8 +98,8 @@ func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags)
 		}
 		return c.unfinished(ctx, r)
 	}
-	choice, err := restore.Choose(ctx, repository, wanted)
-	defer choice.Release()
+	choice, err := planRestore(ctx, repository, wanted, r)
+	defer func() { choice.Release() }()
 	if choice.Manifest.ID != "" && !errors.Is(err, restore.ErrDiverged) {
 		done = restoreOutput{Snapshot: choice.Manifest.ID, Store: choice.From.Name, Point: choice.Manifest.Point,
 			Timeline: choice.Timeline.Number}
@@ -102,14 +107,8 @@ func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags)
 	if err != nil {
 		return done, c.noChoice(err, product, choice.Manifest, r)
 	}
-	if r.output == asTable {
-		c.sayPlan(choice)
-		if !r.part.Empty() && choice.History == nil {
-			c.say("  note: ", "changes after the snapshot are not restored; --to-time or --before GTID restores them up to a point")
-		}
-	}
 	done.Server = r.into + r.dir
-	switch done.Result, err = c.runRestore(ctx, choice, r); {
+	switch err = c.runPlan(ctx, &choice, r, &done); {
 	case errors.Is(err, restore.ErrIncomplete):
 		done.Ms = time.Since(began).Milliseconds()
 		return done, errors.Join(c.printRestored(done, choice.History, r), &exitError{code: exitFailed, message: err.Error(),

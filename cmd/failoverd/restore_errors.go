@@ -37,6 +37,10 @@ func (c *cli) noChoice(err error, product string, m snapshot.Manifest, r restore
 		}
 		return &exitError{code: exitRefused, message: fmt.Sprintf("snapshot %s holds transactions that no surviving server has: %s",
 			m.ID, m.Diverged), hint: hint}
+	case errors.Is(err, restore.ErrMethod):
+		return &exitError{code: exitRefused, message: err.Error(), cause: err,
+			hint: "nothing was started. Without --method and --snapshot the command takes a snapshot that fits. A physical base is " +
+				"restored whole with --new, by a --mysqld of its MySQL series"}
 	case errors.As(err, &gone):
 		hint := "drop its databases, failoverd_restore last, and give the same command again"
 		if r.dir != "" {

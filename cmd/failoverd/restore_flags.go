@@ -25,6 +25,8 @@ type restoreFlags struct {
 	part               partFlags
 	without            restore.Without
 	workers            int
+	workersGiven       bool
+	method             string
 	diverged           bool
 	until              time.Time
 	gtids              topology.GTIDSet
@@ -41,7 +43,7 @@ func (r *restoreFlags) accountFlags(cmd *cobra.Command) {
 	f.StringVar(&r.user, "user", "root", "the account on the server to restore into, which needs all privileges")
 	f.StringVar(&r.password, "password-file", "", "the `file` with its password (FAILOVERD_RESTORE_PASSWORD)")
 	f.StringVar(&r.ca, "mysql-ca", "", "the CA's certificate `file`, for TLS to that server")
-	f.IntVar(&r.workers, "workers", 4, "sessions that load rows in parallel")
+	f.IntVar(&r.workers, "workers", 4, "sessions that load rows in parallel; --new takes one for each processor if there are more")
 }
 
 // parse reads what was typed.
@@ -72,7 +74,10 @@ func (r *restoreFlags) parse() (err error) {
 			return fmt.Errorf("--before %q is not one GTID, as \"failoverd backup log\" prints it", r.before)
 		}
 	}
-	return r.part.parse()
+	if err := r.part.parse(); err != nil {
+		return err
+	}
+	return r.checkMethod()
 }
 
 // moment reads a time: RFC 3339, or a time of the present day in UTC. A date without a time zone is refused.

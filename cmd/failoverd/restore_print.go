@@ -14,6 +14,9 @@ type restoreOutput struct {
 	Store    string    `json:"store"`
 	Point    time.Time `json:"point"`
 	Timeline uint64    `json:"timeline"`
+	// Method is physical or logical. Why is the reason for it, where there was a choice.
+	Method restore.Method `json:"method,omitempty"`
+	Why    string         `json:"why,omitempty"`
 	restore.Result
 	Ms     int64  `json:"ms"`
 	Server string `json:"server"` // host:port, or the directory
@@ -22,7 +25,7 @@ type restoreOutput struct {
 // sayPlan says what will be done, before it is.
 func (c *cli) sayPlan(choice restore.Choice) {
 	m, h := choice.Manifest, choice.History
-	c.printf("snapshot %s from store %s: %s rows, %s, as of %s\n", c.paint(console.Bold, m.ID), choice.From.Name, groupText(m.Totals.Rows),
+	c.printf("snapshot %s from store %s: %s, %s, as of %s\n", c.paint(console.Bold, m.ID), choice.From.Name, holdsText(m),
 		console.Size(m.Totals.Bytes), at(m.Point))
 	c.say("", "following "+timelineText(choice.Timeline))
 	for _, w := range m.Warnings { // before hours of loading, and again at the end
@@ -63,8 +66,10 @@ func (c *cli) printRestored(done restoreOutput, h *binlog.History, r restoreFlag
 			c.printf("        %s;\n", n.SQL)
 		}
 	}
-	c.printf("%s in %s: %s, %s rows", c.paint(console.Good, "restored"), console.Took(done.Ms), several(done.Report.Tables, "table"),
-		groupText(done.Report.Rows))
+	c.printf("%s in %s: %s", c.paint(console.Good, "restored"), console.Took(done.Ms), several(done.Report.Tables, "table"))
+	if done.Method != restore.Physical { // nobody has counted the rows in its files
+		c.printf(", %s rows", groupText(done.Report.Rows))
+	}
 	if h != nil && !h.GTIDs.Empty() {
 		c.printf(", and %s up to %s", several(int(done.Replayed), "transaction"), at(done.Last))
 	}

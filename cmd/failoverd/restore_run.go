@@ -49,6 +49,8 @@ func (c *cli) runRestore(ctx context.Context, choice restore.Choice, r restoreFl
 		if err := c.announceNewServer(r); err != nil {
 			return result, err
 		}
+		options, stop := newServerOptions(choice, r, options, line)
+		defer stop()
 		return dump.NewServer{Dir: r.dir, Mysqld: r.mysqld, Warn: warn}.Restore(ctx, choice, options)
 	}
 	cfg, err := c.intoConfig(r)

@@ -47,7 +47,8 @@ timeline, each has a list of its own, under its parent and its fork.`,
 			if output != asTable {
 				list := []listed{}
 				for _, h := range held {
-					list = append(list, listed{backup.Summarize(h.Manifest, c.now()), h.GTIDs.String(), h.Server, h.Places, h.Timeline})
+					list = append(list, listed{backup.Summarize(h.Manifest, c.now()), h.GTIDs.String(), h.Server, h.Places, h.Timeline,
+						h.Physical})
 				}
 				return c.encode(output, list)
 			}
@@ -75,6 +76,7 @@ type listed struct {
 	Server   string   `json:"server"`
 	Stores   []string `json:"stores"`
 	Timeline uint64   `json:"timeline"`
+	Physical bool     `json:"physical,omitempty"`
 }
 
 // printTimelines lists the snapshots of each timeline, the current one last.
@@ -120,6 +122,8 @@ func (c *cli) printHeld(held []snapshot.StoredSnapshot) {
 		switch {
 		case !h.Diverged.Empty():
 			kind = cell{"diverged", console.Bad}
+		case h.Physical:
+			kind = plain("base")
 		case h.Full:
 			kind = plain("full")
 		}
@@ -168,14 +172,17 @@ func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest) {
 	if !m.Full {
 		kind = "part, on " + m.Parent
 	}
+	holds := fmt.Sprintf("%s, %s in %s", holdsText(m), console.Size(m.Totals.Bytes), several(m.Totals.Tables, "table"))
+	if m.Physical {
+		kind, holds = kindText(m), holdsText(m)+", "+console.Size(m.Totals.Bytes)
+	}
 	t := table{}
 	for _, row := range [][2]string{
 		{"snapshot", m.ID + " (" + kind + ")"}, {"in store", place.Name},
 		{"data as of", at(m.Point) + ", " + console.Age(c.now().Sub(m.Point).Milliseconds()) + " ago"},
 		{"server", fmt.Sprintf("%s (%s), MySQL %s, timeline %d, epoch %d", m.Server, m.UUID, m.Version, m.Timeline, m.Epoch)},
 		{"taken in", console.Took(m.Finished.Sub(m.Started).Milliseconds()) + ", the applier was stopped for " + console.Took(m.StallMs)},
-		{"holds", fmt.Sprintf("%s rows, %s in %s; read %s, stored %s", groupText(m.Totals.Rows), console.Size(m.Totals.Bytes),
-			several(m.Totals.Tables, "table"), console.Size(m.Totals.ReadBytes), console.Size(m.Totals.StoredBytes))},
+		{"holds", fmt.Sprintf("%s; read %s, stored %s", holds, console.Size(m.Totals.ReadBytes), console.Size(m.Totals.StoredBytes))},
 	} {
 		t.row(cell{row[0], console.Dim}, plain(row[1]))
 	}
@@ -189,6 +196,10 @@ func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest) {
 		c.say("note: ", w)
 	}
 	c.println()
+	if m.Physical {
+		c.printFiles(m)
+		return
+	}
 	tables := table{}
 	tables.head("TABLE", "ROWS", "SIZE", "WAY", "SUM")
 	for _, s := range m.Tables {

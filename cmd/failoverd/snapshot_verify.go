@@ -25,9 +25,9 @@ func (c *cli) snapshotVerifyCommand() *cobra.Command {
 		Short: "Read a snapshot and the binary log in every store, and count the rows",
 		Long: `Reads everything that a snapshot refers to, the newest unless one is named, in every
 store that has it: every checksum, and the number and the content hash of the rows of
-every piece and table. Unless a snapshot is named, it also reads all of the binary log that
-each store keeps, and looks for a gap after the newest snapshot. It restores nothing:
-"failoverd backup drill" does.
+every piece and table. Unless a snapshot is named, it also reads the newest physical base and
+all of the binary log that each store keeps, and looks for a gap after the newest snapshot.
+It restores nothing: "failoverd backup drill" does.
 
 Exits with 1 when something is not as it was written, and says what and where.`,
 		Args: cobra.RangeArgs(1, 2),
@@ -76,10 +76,10 @@ type verifiedLog struct {
 func (c *cli) verify(ctx context.Context, repository *snapshot.Repository, m snapshot.Manifest, deep, withLog bool, output format) error {
 	found, damaged := []verified{}, false
 	var failures error
-	for _, p := range repository.Places {
+	for p, id := range toVerify(ctx, repository, m, withLog) {
 		began := time.Now()
-		v, has, err := verifySnapshot(ctx, repository, p, m.ID, deep)
-		if err == nil && withLog {
+		v, has, err := verifySnapshot(ctx, repository, p, id, deep)
+		if err == nil && withLog && id == m.ID {
 			v.Log, err = verifyLog(ctx, repository, p)
 		}
 		if err != nil { // the other stores are of use all the more

@@ -211,7 +211,7 @@ func (s *Service) surveyStores(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if old := s.survey.Newest; old != nil && (survey.Newest == nil || survey.Newest.Started.Before(old.Started)) && !answered {
-		survey.Newest = old
+		survey.Newest, survey.PhysicalBegan = old, s.survey.PhysicalBegan
 	}
 	if survey.Drill == nil {
 		survey.Drill = s.survey.Drill

@@ -30,6 +30,8 @@ type Runner struct {
 	Log     binlog.Log
 	// Lock keeps other processes from backing up the same server. Its error names the process that holds the lock.
 	Lock func(ctx context.Context) (release func(), err error)
+	// Cloner copies the server's files for a physical base. It is nil where none are configured.
+	Cloner snapshot.Cloner
 	// Scratch makes servers for drills.
 	Scratch restore.Scratch
 	// Restore restores the newest backup into a server of the chain.
@@ -57,7 +59,7 @@ const sweepEvery = time.Hour
 
 // Take implements Operations.
 func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
-	release, err := c.Lock(ctx)
+	release, err := c.lockFor(ctx, t)
 	if err != nil {
 		return snapshot.Manifest{}, err
 	}
@@ -98,6 +100,9 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 		Diverged: func(point snapshot.About) topology.GTIDSet {
 			return diverged(line.Last(), placed.Epoch, point, t.Empty, manifests)
 		}}
+	if t.Physical {
+		return snapshot.TakePhysical(ctx, r, c.Cloner)
+	}
 	if r.Parent != nil { // it stays until what refers to its data is there
 		lease, err := snapshot.Hold(ctx, p.Store, c.Repository.Product, r.Parent.ID, "the next snapshot")
 		if errors.Is(err, object.ErrNotFound) {
@@ -116,7 +121,7 @@ func (c *Runner) parentIn(manifests []snapshot.Manifest) *snapshot.Manifest {
 		if c.damaged[m.ID] {
 			return nil // older ones may share what is damaged, and so would its copy in another store
 		}
-		if m.Diverged.Empty() {
+		if m.Logical() && m.Diverged.Empty() {
 			return &m
 		}
 	}

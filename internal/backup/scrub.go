@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
@@ -26,7 +27,7 @@ func (s *Service) scrub(ctx context.Context) {
 func (c *Runner) Scrub(ctx context.Context) error {
 	var failures []string
 	for _, p := range c.Repository.Places {
-		for _, err := range append(c.scrubSnapshot(ctx, p), c.scrubLog(ctx, p)...) {
+		for _, err := range slices.Concat(c.scrubSnapshot(ctx, p), c.scrubBase(ctx, p), c.scrubLog(ctx, p)) {
 			failures = append(failures, fmt.Sprintf("store %s: %v", p.Name, err))
 		}
 	}
@@ -39,7 +40,7 @@ func (c *Runner) Scrub(ctx context.Context) error {
 // scrubSnapshot reads the newest snapshot of a store. If that is damaged, a full one is taken at once.
 func (c *Runner) scrubSnapshot(ctx context.Context, p snapshot.NamedStore) []error {
 	manifests, errs := c.Repository.ListIn(ctx, p)
-	if len(manifests) == 0 {
+	if manifests = slices.DeleteFunc(manifests, func(m snapshot.Manifest) bool { return m.Physical }); len(manifests) == 0 {
 		return errs
 	}
 	newest := manifests[len(manifests)-1]

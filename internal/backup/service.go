@@ -39,6 +39,9 @@ type Service struct {
 	progress snapshot.Progress
 	cancel   context.CancelCauseFunc
 	waiting  string
+	// The physical base being taken, and whether a person has asked for one.
+	base        runningBase
+	baseOrdered bool
 	// Failures in a row, when the first and the latest was, and why.
 	failures              int
 	failedFirst, failedAt time.Time
@@ -60,8 +63,8 @@ type Service struct {
 type ServiceConfig struct {
 	Product, Server string
 	Every           time.Duration
-	// DrillEvery and ScrubEvery may be 0: never.
-	DrillEvery, ScrubEvery time.Duration
+	// DrillEvery, ScrubEvery and BaseEvery may be 0: never.
+	DrillEvery, ScrubEvery, BaseEvery time.Duration
 	// Stores are their names, the preferred one first.
 	Stores []string
 	// Ship says whether the binary log is shipped.
@@ -116,6 +119,8 @@ type TakeOptions struct {
 	Empty topology.GTIDSet
 	// Full says that everything is read again.
 	Full bool
+	// Physical asks for a physical base instead of a logical snapshot.
+	Physical bool
 	// DisabledEvents are as in Orders, nil while the leader has not been heard.
 	DisabledEvents []string
 }
@@ -124,7 +129,10 @@ type TakeOptions struct {
 type Survey struct {
 	// Newest is the newest whole snapshot in any store, nil without one.
 	Newest *snapshot.Manifest
-	Stores []wire.StoreReport // their ages are as of At
+	// PhysicalBegan is when the newest good physical base of the current history began, zero without one. The other members
+	// leave physical bases out.
+	PhysicalBegan time.Time
+	Stores        []wire.StoreReport // their ages are as of At
 	// Bases are the newest good snapshots of the current history, by store.
 	Bases map[string]*Base
 	Drill *wire.DrillNote
@@ -176,6 +184,7 @@ func (s *Service) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { s.report(ctx, instance) })
 	loops.Go(func() { s.take(ctx) })
+	loops.Go(func() { s.takeBases(ctx) })
 	loops.Go(func() { s.tending(ctx) })
 	loops.Go(func() { s.testBackups(ctx) })
 	loops.Go(func() { s.refill(ctx) })
@@ -267,16 +276,19 @@ func (s *Service) exchange(ctx context.Context, instance string) error {
 			s.wake()
 		}
 	}
-	if why := s.yieldLocked(); why != "" && s.cancel != nil {
+	if why := s.yieldLocked(s.taking); why != "" && s.cancel != nil {
 		s.cancel(yielded{why})
+	}
+	if why := s.yieldLocked(s.base.epoch); why != "" && s.base.cancel != nil {
+		s.base.cancel(yielded{why})
 	}
 	return err
 }
 
-// yieldLocked says why a snapshot that runs is to be given up, empty when it is not. A
+// yieldLocked says why a snapshot of that epoch is to be given up, empty when it is not. A
 // promotion may be over before the leader is heard again: the epoch tells of it.
-func (s *Service) yieldLocked() string {
-	if why := s.waitLocked(); why != "" || s.taking == 0 || s.orders.Epoch <= s.taking {
+func (s *Service) yieldLocked(epoch uint64) string {
+	if why := s.waitLocked(); why != "" || epoch == 0 || s.orders.Epoch <= epoch {
 		return why
 	}
 	return fmt.Sprintf("another server became the master meanwhile (epoch %d)", s.orders.Epoch)

@@ -30,6 +30,12 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 			}
 		}
 		for _, m := range manifests {
+			if m.Physical {
+				if (unknown != nil || line.Holds(m)) && m.Diverged.Empty() && m.Started.After(s.PhysicalBegan) {
+					s.PhysicalBegan = m.Started
+				}
+				continue
+			}
 			if !slices.Contains(all, m.ID) {
 				all = append(all, m.ID)
 				days.of(m.Point).Snapshots++

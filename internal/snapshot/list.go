@@ -156,8 +156,8 @@ func decodeManifest(codec *Codec, body []byte) (m Manifest, err error) {
 	if err := json.Unmarshal(body, &format); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	if format.Format > Format {
-		return Manifest{}, fmt.Errorf("it has format %d, and this failoverd knows %d: use a newer one", format.Format, Format)
+	if format.Format > FormatPhysical {
+		return Manifest{}, fmt.Errorf("it has format %d, and this failoverd knows %d: use a newer one", format.Format, FormatPhysical)
 	}
 	if err := json.Unmarshal(body, &m); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -174,6 +174,8 @@ func (m Manifest) check(product, id string) error {
 	switch {
 	case m.Format < 1:
 		return wrong("it has no format")
+	case m.Physical != (m.Format == FormatPhysical):
+		return wrong("its format %d is not that of its kind", m.Format)
 	case m.Product != product || m.ID != id:
 		return wrong("it says that it is snapshot %q of product %q", m.ID, m.Product)
 	case m.Point.IsZero() || m.Started.IsZero() || m.Finished.IsZero():

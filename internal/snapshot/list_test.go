@@ -56,7 +56,7 @@ func TestWhatIsWrongWithOneManifestHidesNoOther(t *testing.T) {
 		"20261128T130000Z-e1-000001": {[]byte("not even JSON"), "decompress"},
 		"20261128T130000Z-e1-000002": {body.Body[:len(body.Body)/2], "decompress"},
 		"20261128T130000Z-e1-000003": {body.Body, "it says that it is snapshot"},
-		"20261128T130000Z-e1-000004": {altered(func(m map[string]any) { m["format"] = Format + 1 }), "use a newer one"},
+		"20261128T130000Z-e1-000004": {altered(func(m map[string]any) { m["format"] = FormatPhysical + 1 }), "use a newer one"},
 		"20261128T130000Z-e1-000005": {altered(func(m map[string]any) { delete(m, "format") }), "no format"},
 		"20261128T130000Z-e1-000006": {altered(func(m map[string]any) {
 			m["id"] = "20261128T130000Z-e1-000006"

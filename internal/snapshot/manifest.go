@@ -6,8 +6,12 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Format is the version of what is written. A reader refuses a higher one.
-const Format = 1
+// Format is the version in which logical snapshots are written, and FormatPhysical that of physical bases. A reader refuses a
+// version that it does not know, so a release without physical bases never takes their files for tables.
+const (
+	Format         = 1
+	FormatPhysical = 2
+)
 
 // Manifest describes a snapshot. It is written last, and only if there is none with its name: a snapshot exists if and
 // only if its manifest does. It is small; the objects that it refers to grow with the data.
@@ -17,6 +21,9 @@ type Manifest struct {
 	Product string `json:"product"`
 	// Timeline is the history that it belongs to. A stored manifest without one is on the first.
 	Timeline uint64 `json:"timeline,omitempty"`
+	// Physical says that the snapshot is a physical base: the files of a data directory instead of rows. Its Tables and its
+	// Catalog then list files (see TableID.Path), and the chunks hold their bytes.
+	Physical bool `json:"physical,omitempty"`
 	// Epoch is the chain's when the point was taken.
 	Epoch uint64 `json:"epoch"`
 	// Server is the dump slave's name, UUID and Version are its own.

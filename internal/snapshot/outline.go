@@ -21,6 +21,7 @@ type Outline struct {
 	UUID     string           `json:"uuid,omitempty"`
 	GTIDs    topology.GTIDSet `json:"gtids,omitzero"`
 	Point    time.Time        `json:"point"`
+	Physical bool             `json:"physical,omitempty"`
 	Full     bool             `json:"full"` // so that it refers to nothing but what itself wrote
 	Diverged topology.GTIDSet `json:"diverged,omitzero"`
 	// Finished, StallMs and Totals are for the status of such a machine. Earlier releases did not write them.
@@ -57,7 +58,8 @@ func decodeOutline(body []byte, product, id string) (Manifest, error) {
 	}
 	return Manifest{ID: id, Product: product, Epoch: outline.Epoch, Started: began, Point: outline.Point,
 		Finished: cmp.Or(outline.Finished, outline.Point), StallMs: outline.StallMs, Totals: outline.Totals,
-		Full: outline.Full, Diverged: outline.Diverged, Timeline: max(outline.Timeline, FirstTimeline), UUID: outline.UUID,
+		Physical: outline.Physical,
+		Full:     outline.Full, Diverged: outline.Diverged, Timeline: max(outline.Timeline, FirstTimeline), UUID: outline.UUID,
 		GTIDs: outline.GTIDs}, nil
 }
 
@@ -82,7 +84,7 @@ func ownData(ctx context.Context, store object.Store, m Manifest) ([]object.Entr
 // sealManifest encrypts a manifest and puts its outline before it.
 func sealManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
 	outline, err := json.Marshal(Outline{Sealed: sealedHow, Epoch: m.Epoch, Point: m.Point, Full: m.Full, Diverged: m.Diverged,
-		Finished: m.Finished, StallMs: m.StallMs, Totals: m.Totals,
+		Physical: m.Physical, Finished: m.Finished, StallMs: m.StallMs, Totals: m.Totals,
 		Timeline: m.Timeline, UUID: m.UUID, GTIDs: m.GTIDs})
 	if err != nil {
 		return nil, err

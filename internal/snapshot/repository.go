@@ -123,7 +123,7 @@ func (d *Repository) Find(ctx context.Context, id string, before time.Time) (Nam
 	for _, h := range all {
 		switch {
 		case id != "" && !strings.HasPrefix(h.ID, id):
-		case id == "" && !h.Diverged.Empty():
+		case id == "" && (!h.Diverged.Empty() || h.Physical):
 		case !before.IsZero() && h.Point.After(before):
 		default:
 			fit = append(fit, h)

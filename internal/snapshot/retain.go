@@ -22,7 +22,7 @@ type Kept struct{ ID, Why string }
 
 // Keep decides which snapshots are kept and which expire, each from the oldest to the
 // newest. drilled says when a drill last restored a snapshot, by its ID; only drills
-// that passed. Whatever the policy: neither the newest whole snapshot nor the one that
+// that passed. Whatever the policy: neither the newest logical snapshot nor the one that
 // was last drilled expires, nor one from the future, where a clock must be wrong.
 // Diverged snapshots stand for no hour or day, since they are not restored by
 // themselves; they are kept as long as hourly ones for a person to look at.
@@ -34,7 +34,9 @@ func Keep(policy Retention, manifests []Manifest, drilled map[string]time.Time, 
 		if !m.Diverged.Empty() {
 			continue
 		}
-		newest = m.ID
+		if m.Logical() {
+			newest = m.ID
+		}
 		for _, period := range []string{hourOf(m), dayOf(m)} {
 			if _, seen := firstOf[period]; !seen {
 				firstOf[period] = m.ID
@@ -76,11 +78,13 @@ func Keep(policy Retention, manifests []Manifest, drilled map[string]time.Time, 
 	return keep, expire
 }
 
-// Each timeline has hours and days of its own.
-func hourOf(m Manifest) string {
-	return TimelinePart(m.Timeline) + m.Point.UTC().Format("2006-01-02T15")
+func hourOf(m Manifest) string { return periodOf(m, "2006-01-02T15") }
+func dayOf(m Manifest) string  { return periodOf(m, "2006-01-02") }
+
+// periodOf names the period that a snapshot stands for. Each timeline has its own, and physical bases have theirs.
+func periodOf(m Manifest, layout string) string {
+	return fmt.Sprint(TimelinePart(m.Timeline), m.Physical, m.Point.UTC().Format(layout))
 }
-func dayOf(m Manifest) string { return TimelinePart(m.Timeline) + m.Point.UTC().Format("2006-01-02") }
 
 // inWords is a duration as an operator writes it.
 func inWords(d time.Duration) string {

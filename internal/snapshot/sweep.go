@@ -118,7 +118,7 @@ func (s *sweeping) run(ctx context.Context) error {
 		if err := s.mark(ctx, m, view); err != nil {
 			bad = append(bad, err)
 		}
-		if m.Diverged.Empty() && (view.newest.IsZero() || m.Point.After(view.newest)) {
+		if m.Logical() && m.Diverged.Empty() && (view.newest.IsZero() || m.Point.After(view.newest)) {
 			view.newest = m.Point
 		}
 	}

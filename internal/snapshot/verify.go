@@ -58,7 +58,7 @@ func Verify(ctx context.Context, store object.Store, codec *Codec, m Manifest, d
 	if err = v.found(m.Catalog, "catalog", err); err != nil {
 		return v.report, err
 	}
-	if deep {
+	if deep && m.Logical() {
 		err = v.deep(ctx, store, m, schema, catalog)
 	} else {
 		err = v.shallow(ctx, store, catalog)
@@ -108,6 +108,7 @@ type part struct {
 	deletes bool
 }
 
+// shallow counts no rows. In a deep verification, which is then that of a physical base, it opens the pieces.
 func (v *verifying) shallow(ctx context.Context, store object.Store, catalog Catalog) error {
 	var parts []part
 	for _, t := range catalog.Tables {
@@ -115,7 +116,7 @@ func (v *verifying) shallow(ctx context.Context, store object.Store, catalog Cat
 			parts = append(parts, part{table: &tableCheck{table: Table{Database: t.Database, Name: t.Name}}, chunk: c})
 		}
 	}
-	return v.read(ctx, store, parts, func(part, []byte) error { return nil })
+	return v.read(ctx, store, parts, func(p part, plain []byte) error { return p.chunk.CheckFileBytes(plain) })
 }
 
 // deep reads the deltas first, since they say which rows of the chunks count.

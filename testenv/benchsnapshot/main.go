@@ -1,23 +1,33 @@
-// Command benchsnapshot compares a snapshot with mysqldump and mydumper: one server, the same rows, one after the other
-// in one run.
+// Command benchsnapshot measures backups and restores in one run: how they grow with the data, the dump service's memory with
+// many tables, and a snapshot beside mysqldump and mydumper.
 package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/test/released"
 	"github.com/failoverd/failoverd/testenv"
 )
 
 func main() {
-	rows := flag.Int("rows", 4_000_000, "how many rows there are")
-	repeats := flag.Int("runs", 2, "how often each is measured; the fastest counts")
+	only := flag.String("only", "growth,memory,tools", "the parts to run, in this order")
+	sizes := flag.String("gb", "0.5,5", "growth: the sizes, gigabytes of rows")
+	failoverd := flag.String("failoverd", "bin/failoverd", "growth and memory: the program")
+	oldProgram := flag.String("released", cachedRelease(), "growth: the program of release 0.2, which \"make upgrade\" builds")
+	tables := flag.Int("tables", 5000, "memory: how many tables there are")
+	rows := flag.Int("rows", 2_000_000, "tools: how many rows there are")
+	repeats := flag.Int("runs", 1, "tools: how often each is measured; the fastest counts")
 	workers := flag.Int("workers", 4, "sessions that read side by side")
 	dir := flag.String("dir", "", "where servers and copies are; in a directory of their own; default: that of temporary files")
 	limit := flag.Duration("limit", 2*time.Hour, "how long all of it may take")
@@ -34,7 +44,8 @@ func main() {
 	if *child != "" {
 		err = runChild(ctx, *child, *addr, *store, *workers, *profile)
 	} else {
-		err = bench(ctx, options{rows: *rows, repeats: *repeats, workers: *workers, dir: *dir, profile: *profile})
+		err = bench(ctx, *only, *sizes, options{rows: *rows, repeats: *repeats, workers: *workers, tables: *tables, dir: *dir,
+			profile: *profile, failoverd: *failoverd, released: *oldProgram})
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "benchsnapshot:", err)
@@ -43,23 +54,63 @@ func main() {
 }
 
 type options struct {
-	rows, repeats, workers int
-	dir, profile           string
+	rows, repeats, workers, tables int
+	dir, profile                   string
+	failoverd, released            string
+	sizes                          []float64
 }
+
+// cachedRelease returns the program of release 0.2 if the upgrade tests have built it, else "".
+func cachedRelease() string {
+	cache, err := testenv.CacheDir()
+	if err != nil {
+		return ""
+	}
+	path, _ := exec.LookPath(filepath.Join(cache, "failoverd-"+string(released.Second)))
+	return path
+}
+
+func say(text string) { fmt.Fprintln(os.Stderr, time.Now().Format("15:04:05"), text) }
 
 // serverConfig is what a server of this size is given in earnest; all rows fit into
 // memory, so that the disk does not decide.
 var serverConfig = []string{"innodb_buffer_pool_size=2G", "innodb_redo_log_capacity=1G", "innodb_log_buffer_size=64M",
 	"max_allowed_packet=64M", "local_infile=ON"}
 
-func bench(ctx context.Context, o options) error {
+// bench runs the parts. Each prints its figures when it ends, and one that fails does not keep the others back.
+func bench(ctx context.Context, only, sizes string, o options) (failed error) {
+	for text := range strings.SplitSeq(sizes, ",") {
+		gb, err := strconv.ParseFloat(text, 64)
+		if err != nil || gb <= 0 {
+			return fmt.Errorf("-gb: %q is not a number of gigabytes", text)
+		}
+		o.sizes = append(o.sizes, gb)
+	}
 	temp, err := os.MkdirTemp(o.dir, "failoverd-bench-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(temp)
 	o.dir = temp
-	say := func(text string) { fmt.Fprintln(os.Stderr, time.Now().Format("15:04:05"), text) }
+	install, err := testenv.FindServer(ctx, say)
+	if err != nil {
+		return err
+	}
+	fmt.Printf("Measured on %s; load average %s at the beginning.\n", machine(ctx, install), loadAverage())
+	parts := map[string]func(context.Context, options) error{"growth": growth, "memory": memory, "tools": tools}
+	for name := range strings.SplitSeq(only, ",") {
+		if parts[name] == nil {
+			return fmt.Errorf("-only: %q is not growth, memory or tools", name)
+		}
+		if err := parts[name](ctx, o); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", name, err))
+		}
+	}
+	return failed
+}
+
+// tools compares a snapshot and its restore with mysqldump and mydumper: one server, the same rows, one after the other.
+func tools(ctx context.Context, o options) error {
 	chain, err := testenv.NewChain(ctx, testenv.Options{
 		Dir: filepath.Join(o.dir, "chain"), Relaxed: true, Config: serverConfig, Progress: say,
 		Servers: []testenv.ServerSpec{{Name: "db1", Seat: testenv.Master}},
@@ -98,6 +149,6 @@ func bench(ctx context.Context, o options) error {
 		return err
 	}
 	f.loadEnd = loadAverage()
-	fmt.Print(report(f))
+	fmt.Print("\n" + report(f))
 	return nil
 }

@@ -33,6 +33,11 @@ func (s *Setup) Check(ctx context.Context) (problems []string) {
 		}
 		cancel()
 	}
+	if s.cfg.Base.Dir != "" {
+		if err := s.cloner().Check(ctx); err != nil {
+			problems = append(problems, fmt.Sprintf("base: %v", err))
+		}
+	}
 	if _, err := newCodec(s.cfg.Encryption.Recipients, s.cfg.Encryption.Identity); err != nil {
 		problems = append(problems, err.Error())
 	}

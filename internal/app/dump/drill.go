@@ -28,14 +28,14 @@ type DrillOptions struct {
 // DrillServers returns a factory of temporary MySQL servers for drills (test restores), and creates their parent directory.
 // Values set in o override those in cfg. If cfg is nil, drills do not test that the restored server can replicate.
 func DrillServers(cfg *config.Dump, o DrillOptions) (restore.Scratch, error) {
-	s := scratch.Scratch{Dir: o.Dir, Mysqld: o.Mysqld,
+	s := scratch.Scratch{Dir: o.Dir, Mysqld: o.Mysqld, Settle: load.Settle,
 		Target: func(server mysql.Config) (restore.Target, error) {
 			return load.New(server, load.Options{Workers: 4, Settle: true})
 		},
 		Source: func(server mysql.Config) (snapshot.Source, error) { return source.New(server), nil },
 		Player: func(server mysql.Config) binlog.Player { return changes.NewPlayer(server) }}
 	if cfg != nil {
-		s.Dir, s.Mysqld = cmp.Or(o.Dir, cfg.Drill.Dir), cmp.Or(o.Mysqld, cfg.Drill.Mysqld)
+		s.Dir, s.Mysqld = cmp.Or(o.Dir, cfg.Drill.Dir), cmp.Or(o.Mysqld, cfg.Drill.Mysqld, cfg.Base.Mysqld)
 	}
 	if cfg != nil && !o.NoReplication {
 		password, err := cfg.MySQL.Password.Read()

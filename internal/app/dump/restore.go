@@ -28,11 +28,15 @@ type PartialRestoreError struct{ error }
 func (e *PartialRestoreError) Unwrap() error { return e.error }
 
 // shutdownTimeout is how long a restored server may take to flush its buffers and stop.
-const shutdownTimeout = 5 * time.Minute
+const shutdownTimeout = 30 * time.Minute
 
 // Restore creates the server, restores the chosen backup into it and stops it. It resumes an unfinished restore in n.Dir.
 // A first attempt that fails before it loads rows removes the server. Later failures keep it and return a PartialRestoreError.
 func (n NewServer) Restore(ctx context.Context, choice restore.Choice, o restore.Options) (result restore.Result, err error) {
+	if choice.Manifest.Physical {
+		return n.restoreBase(ctx, choice, o)
+	}
+	o.Tell(restore.PhaseStartNew)
 	schema, err := choice.Schema(ctx)
 	if err != nil {
 		return result, err
@@ -41,7 +45,8 @@ func (n NewServer) Restore(ctx context.Context, choice restore.Choice, o restore
 	if err != nil {
 		return result, err
 	}
-	server, err := scratch.New(ctx, scratch.Options{Dir: n.Dir, Mysqld: n.Mysqld, Settings: schema.Settings, Snapshot: choice.Manifest.ID})
+	server, err := scratch.New(ctx, scratch.Options{Dir: n.Dir, Mysqld: n.Mysqld, Settings: schema.Settings, Snapshot: choice.Manifest.ID,
+		Work: choice.Work()})
 	if err != nil {
 		return result, err
 	}
@@ -56,12 +61,7 @@ func (n NewServer) Restore(ctx context.Context, choice restore.Choice, o restore
 	if err != nil && unfinished == "" && !mayHoldRows(result.Report) {
 		return result, errors.Join(err, server.Remove())
 	}
-	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
-	defer cancel()
-	if stopErr := server.Stop(stopping); err == nil {
-		return result, stopErr
-	}
-	return result, &PartialRestoreError{err}
+	return result, stopRestored(ctx, server, o, err)
 }
 
 // mayHoldRows reports whether a restore may have loaded rows: the backup has some, and the restore has created all tables.

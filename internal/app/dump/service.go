@@ -76,13 +76,13 @@ func (s *Setup) NewService() (*backup.Service, error) {
 		Repository: &snapshot.Repository{Product: cfg.Product, Places: s.stores, Codec: codec,
 			Warn: func(err error) { s.Log.Warn("a stored object cannot be read", "error", err) }},
 		Server: cfg.Server.Name, Source: server, Changes: binlog, Log: binlog,
-		Lock:    server.Lock,
-		Scratch: drills, Restore: s.autoRestore,
+		Lock:   server.Lock,
+		Cloner: s.tidyCloner(), Scratch: drills, Restore: s.autoRestore,
 		Workers: cfg.Workers, BytesPerSecond: cfg.BytesPerSecond, Retention: snapshot.Retention(cfg.Retention),
 		ShipEvery: cfg.Ship.Every, ShipBytes: int(cfg.Ship.Bytes), Logger: s.Log,
 	}
 	service := backup.ServiceConfig{Product: cfg.Product, Server: cfg.Server.Name, Every: cfg.Every, DrillEvery: cfg.Drill.Every,
-		ScrubEvery: cfg.Scrub.Every, Ship: cfg.Ship.Every > 0, Work: runner, Logger: s.Log}
+		ScrubEvery: cfg.Scrub.Every, BaseEvery: cfg.Base.Every, Ship: cfg.Ship.Every > 0, Work: runner, Logger: s.Log}
 	if s.client != nil {
 		service.Leader = leaderClient{s.client, cfg.Product,
 			wire.Schedule{ShipEveryMs: max(0, cfg.Ship.Every.Milliseconds()), DrillEveryMs: cfg.Drill.Every.Milliseconds()}}

@@ -30,6 +30,7 @@ type Dump struct {
 	BytesPerSecond int64     `yaml:"bytesPerSecond"`
 	Retention      Retention `yaml:"retention"`
 	Ship           Ship      `yaml:"ship"`
+	Base           Base      `yaml:"base"`
 	Drill          Drill     `yaml:"drill"`
 	Scrub          Scrub     `yaml:"scrub"`
 	Restore        Restore   `yaml:"restore"`
@@ -102,6 +103,15 @@ type Ship struct {
 	Bytes int64         `yaml:"bytes"`
 }
 
+// Base says how often a physical base is taken by CLONE, and with what.
+type Base struct {
+	Every time.Duration `yaml:"every"` // 0: only on request
+	// Mysqld receives the clone, and must be of the server's version. When empty, it is that of drills.
+	Mysqld string `yaml:"mysqld"`
+	// Dir holds a whole copy of the server's files until it is stored. Without it there are no physical bases.
+	Dir string `yaml:"dir"`
+}
+
 // Drill says how often a restore is rehearsed, and with what.
 type Drill struct {
 	Every time.Duration `yaml:"every"` // 0: only on request
@@ -155,9 +165,12 @@ func defaultDump() Dump {
 }
 
 func (c *Dump) paths() []*string {
-	paths := []*string{&c.MySQL.CA, &c.Watchers.TLS.CA, &c.Watchers.TLS.Cert, &c.Watchers.TLS.Key, &c.Encryption.Identity, &c.Drill.Dir}
-	if strings.Contains(c.Drill.Mysqld, "/") {
-		paths = append(paths, &c.Drill.Mysqld)
+	paths := []*string{&c.MySQL.CA, &c.Watchers.TLS.CA, &c.Watchers.TLS.Cert, &c.Watchers.TLS.Key, &c.Encryption.Identity, &c.Drill.Dir,
+		&c.Base.Dir}
+	for _, mysqld := range []*string{&c.Drill.Mysqld, &c.Base.Mysqld} {
+		if strings.Contains(*mysqld, "/") {
+			paths = append(paths, mysqld)
+		}
 	}
 	paths = append(paths, append(c.MySQL.Password.Paths(), c.Restore.Password.Paths()...)...)
 	for i := range c.Stores {
@@ -185,7 +198,7 @@ func (c *Dump) check() (place string, err error) {
 	if err := c.Restore.Password.Check(c.Restore.User != ""); err != nil {
 		return "$.restore.password", err
 	}
-	for _, check := range []func() (string, error){c.checkWatchers, c.checkStores, c.checkTimes} {
+	for _, check := range []func() (string, error){c.checkWatchers, c.checkStores, c.checkTimes, c.checkBase} {
 		if place, err := check(); err != nil {
 			return place, err
 		}
@@ -278,6 +291,21 @@ func (c *Dump) checkTimes() (place string, err error) {
 		return "$.ship.every", errors.New("0 is not possible: give a time such as 5s, or a negative one to ship nothing")
 	case c.Drill.Every > 0 && c.Drill.Dir == "":
 		return "$.drill.dir", errors.New("missing: a directory with room for the whole database")
+	}
+	return "", nil
+}
+
+func (c *Dump) checkBase() (place string, err error) {
+	kept := max(c.Retention.All, c.Retention.Hourly, c.Retention.Daily)
+	switch every := c.Base.Every; {
+	case every == 0:
+		return "", nil
+	case every < minEvery:
+		return "$.base.every", fmt.Errorf("%s is too short, the least is %s", every, minEvery)
+	case kept > 0 && every > kept:
+		return "$.base.every", fmt.Errorf("%s is longer than retention keeps any backup (%s)", every, kept)
+	case c.Base.Dir == "":
+		return "$.base.dir", errors.New("missing: a directory with room for all of the server's files")
 	}
 	return "", nil
 }

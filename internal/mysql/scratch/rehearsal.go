@@ -2,6 +2,7 @@ package scratch
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"time"
@@ -24,6 +25,8 @@ type Scratch struct {
 	Source func(mysql.Config) (snapshot.Source, error)
 	// Player returns the adapter that replays a binary log into a server.
 	Player func(mysql.Config) binlog.Player
+	// Settle gives a server on a physical base the settings of its source.
+	Settle func(context.Context, mysql.Config, snapshot.Schema) ([]snapshot.Note, error)
 	// From is the host:port that the restored server replicates from, empty for nothing,
 	// as Replication.
 	From        string
@@ -34,14 +37,35 @@ var _ restore.Scratch = Scratch{}
 
 // Start implements restore.Scratch.
 func (s Scratch) Start(ctx context.Context, settings map[string]string) (restore.DrillServer, error) {
-	dir, err := os.MkdirTemp(s.Dir, "failoverd-drill-")
+	return s.start(ctx, Options{Settings: settings})
+}
+
+// Version implements restore.Scratch.
+func (s Scratch) Version(ctx context.Context) (string, error) { return Version(ctx, s.Mysqld) }
+
+// StartOn implements restore.Scratch.
+func (s Scratch) StartOn(ctx context.Context, schema snapshot.Schema,
+	files func(context.Context, string) error) (restore.DrillServer, error) {
+	r, err := s.start(ctx, Options{Settings: schema.Settings, Files: files})
 	if err != nil {
 		return nil, err
 	}
-	server, err := New(ctx, Options{Dir: filepath.Join(dir, "server"), Mysqld: s.Mysqld, Settings: settings, Memory: s.Memory})
+	if _, err := s.Settle(ctx, r.server.Config(), schema); err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	return r, nil
+}
+
+func (s Scratch) start(ctx context.Context, o Options) (rehearsal, error) {
+	dir, err := os.MkdirTemp(s.Dir, "failoverd-drill-")
+	if err != nil {
+		return rehearsal{}, err
+	}
+	o.Dir, o.Mysqld, o.Memory = filepath.Join(dir, "server"), s.Mysqld, s.Memory
+	server, err := New(ctx, o)
 	if err != nil {
 		_ = os.RemoveAll(dir)
-		return nil, err
+		return rehearsal{}, err
 	}
 	return rehearsal{Scratch: s, server: server, dir: dir}, nil
 }

@@ -29,11 +29,17 @@ type Options struct {
 	Mysqld string
 	// Settings are those of the snapshot's Schema.
 	Settings map[string]string
-	// Memory is for the buffer pool while it is filled, bytes; 0 is 512 MiB.
+	// Memory is for the buffer pool while it is filled, bytes. With 0, the machine and Work decide.
 	Memory int64
+	// Work is about how many bytes will be written to the server; 0 when that is not known.
+	Work int64
+	// Files, if set, writes the data directory of a physical base. The server then starts on it instead of being initialized.
+	Files func(ctx context.Context, dataDir string) error
 	// Snapshot is the name of what it is made for. With a name, a server that was left
 	// unfinished in Dir is started again instead of being refused.
 	Snapshot string
+
+	more []string // further options of mysqld
 }
 
 // Server is a mysqld of our own, which ends with this program.
@@ -44,13 +50,21 @@ type Server struct {
 	account mysql.Account
 	proc    *process
 	db      *sql.DB
+	// recovers says that the server starts on data that it may first have to recover.
+	recovers bool
 }
 
 // account is that of the restore.
 const accountName = "failoverd_restore"
 
+// anyPolicy ends the account's password, so that the validate_password component of a physical base accepts it.
+const anyPolicy = "aZ9_"
+
 // starting bounds how long a server may take to initialize, and then to start.
 const starting = 5 * time.Minute
+
+// recovering bounds the start of a server that applies its redo log first.
+const recovering = 2 * time.Hour
 
 // New initializes a server in a directory and starts it for being filled: empty,
 // closed, with the account Config names. What a failed New made is removed.
@@ -59,12 +73,13 @@ func New(ctx context.Context, o Options) (s *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Memory <= 0 {
-		o.Memory = 512 << 20
-	}
 	if o.Snapshot != "" {
 		if left, err := readUnfinished(dir); err != nil {
 			return nil, err
+		} else if left.Unpacking {
+			if err := empty(dir); err != nil { // files that are written in part are of no use
+				return nil, err
+			}
 		} else if left.Snapshot != "" {
 			return goOn(ctx, o, dir, left)
 		}
@@ -78,7 +93,7 @@ func New(ctx context.Context, o Options) (s *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s = &Server{dir: dir, in: in, account: mysql.Account{User: accountName, Password: rand.Text()}}
+	s = &Server{dir: dir, in: in, account: mysql.Account{User: accountName, Password: rand.Text() + anyPolicy}}
 	made := s // what is returned with an error is nil
 	defer func() {
 		if err != nil {
@@ -100,21 +115,31 @@ func New(ctx context.Context, o Options) (s *Server, err error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(s.config(), []byte(config), 0o640); err != nil {
-		return nil, err
+	if o.Files != nil {
+		err = s.startOnFiles(ctx, o, config)
+	} else {
+		err = s.startEmpty(ctx, o, config)
 	}
-	if err := s.initialize(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.start(ctx, whileFilling(o.Memory)); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	if o.Snapshot != "" {
-		if err := s.remember(o.Snapshot); err != nil {
+		if err := s.remember(unfinished{Snapshot: o.Snapshot, Password: s.account.Password}); err != nil {
 			return nil, err
 		}
 	}
 	return s, nil
+}
+
+// startEmpty initializes the server with the text of its my.cnf, and starts it.
+func (s *Server) startEmpty(ctx context.Context, o Options, config string) error {
+	if err := os.WriteFile(s.config(), []byte(config), 0o640); err != nil {
+		return err
+	}
+	if err := s.initialize(ctx); err != nil {
+		return err
+	}
+	return s.start(ctx, o.arguments())
 }
 
 // goOn starts a server that was left unfinished. It holds rows, so a failure removes nothing.
@@ -127,11 +152,11 @@ func goOn(ctx context.Context, o Options, dir string, left unfinished) (*Server,
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{dir: dir, in: in, account: mysql.Account{User: accountName, Password: left.Password}}
+	s := &Server{dir: dir, in: in, account: mysql.Account{User: accountName, Password: left.Password}, recovers: true}
 	if s.port, err = freePort(); err != nil { // its own may have been taken since
 		return nil, err
 	}
-	if err := s.start(ctx, append(whileFilling(o.Memory), fmt.Sprintf("--port=%d", s.port))); err != nil {
+	if err := s.start(ctx, append(o.arguments(), fmt.Sprintf("--port=%d", s.port))); err != nil {
 		s.end()
 		return nil, err
 	}
@@ -163,7 +188,11 @@ func (s *Server) initialize(ctx context.Context) error {
 
 // start starts the server and waits until it answers.
 func (s *Server) start(ctx context.Context, options []string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, starting, fmt.Errorf("it did not answer within %s", starting))
+	patience := starting
+	if s.recovers {
+		patience = recovering
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("it did not answer within %s", patience))
 	defer cancel()
 	d := driver.NewConfig()
 	d.Net, d.Addr = "tcp", s.Addr()
@@ -220,7 +249,25 @@ func (s *Server) Stop(ctx context.Context) error {
 // Remove ends the server, however, and removes all of it.
 func (s *Server) Remove() error {
 	s.end()
-	return os.RemoveAll(s.dir)
+	if err := empty(s.dir); err != nil {
+		return err
+	}
+	_ = os.Remove(s.dir) // a mount point stays
+	return nil
+}
+
+// empty removes everything in dir, and the note of an unfinished restore last: after a kill it still says whose the rest is.
+func empty(dir string) error {
+	held, err := os.ReadDir(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	for _, entry := range held {
+		if path := filepath.Join(dir, entry.Name()); path != unfinishedIn(dir) {
+			err = errors.Join(err, os.RemoveAll(path))
+		}
+	}
+	return errors.Join(err, os.RemoveAll(unfinishedIn(dir)))
 }
 
 func (s *Server) end() {

@@ -66,3 +66,40 @@ var makeComputedSQL = []string{
 	`SET SESSION sql_mode = 'ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO', sql_require_primary_key = 0, ` +
 		`sql_generate_invisible_primary_key = 0, foreign_key_checks = 0, innodb_strict_mode = 0`,
 }
+
+// accountStatements are run when a server first starts on the files of a physical base, whose accounts are those of its source.
+const accountStatements = `SET SESSION sql_log_bin = 0;
+DROP USER IF EXISTS '%[1]s'@'127.0.0.1';
+CREATE USER '%[1]s'@'127.0.0.1' IDENTIFIED BY '%[2]s';
+GRANT ALL ON *.* TO '%[1]s'@'127.0.0.1' WITH GRANT OPTION;
+`
+
+// A physical base is made by CLONE. The account at the donor needs BACKUP_ADMIN for that, and SELECT and PROCESS for the questions.
+const (
+	variablesSQL = `SELECT LOWER(VARIABLE_NAME), COALESCE(VARIABLE_VALUE, '') FROM performance_schema.global_variables`
+	// cloneBytesSQL is the size of all files that CLONE copies, but for the redo log.
+	cloneBytesSQL = `SELECT CAST(COALESCE(SUM(FILE_SIZE), 0) AS SIGNED) + (SELECT CAST(COALESCE(SUM(TOTAL_EXTENTS * EXTENT_SIZE), 0) AS SIGNED)
+ FROM information_schema.FILES WHERE TABLESPACE_NAME = 'innodb_system') FROM information_schema.INNODB_TABLESPACES`
+	// otherEnginesSQL lists tables that CLONE brings without their rows. The engines that are left out hold none.
+	otherEnginesSQL = `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME, ' (', ENGINE, ')') FROM information_schema.TABLES
+WHERE TABLE_TYPE = 'BASE TABLE' AND ENGINE NOT IN ('InnoDB', 'BLACKHOLE', 'FEDERATED', 'PERFORMANCE_SCHEMA')
+ AND (TABLE_SCHEMA, TABLE_NAME) NOT IN (('mysql', 'general_log'), ('mysql', 'slow_log')) ORDER BY 1 LIMIT 5`
+	encryptedSQL = `SELECT NAME FROM information_schema.INNODB_TABLESPACES WHERE ENCRYPTION = 'Y' ORDER BY 1 LIMIT 5`
+	// outsideSQL lists files that CLONE writes to the same absolute path as at the donor.
+	outsideSQL = `SELECT f.PATH FROM information_schema.INNODB_DATAFILES f JOIN information_schema.INNODB_TABLESPACES t USING (SPACE)
+WHERE t.SPACE_TYPE IN ('Single', 'General') AND f.PATH LIKE '/%' AND f.PATH NOT LIKE CONCAT(@@GLOBAL.datadir, '%') ORDER BY 1 LIMIT 5`
+
+	// cloneSettingsSQL lets definitions change during the copy, so that the donor's applier never waits for it. 8.0.27.
+	cloneSettingsSQL = `SET GLOBAL super_read_only = OFF, GLOBAL clone_block_ddl = OFF, GLOBAL clone_valid_donor_list = ?,
+ GLOBAL clone_max_concurrency = ?, GLOBAL clone_max_data_bandwidth = ?, GLOBAL clone_ssl_ca = ?`
+	cloneSQL    = `CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ?`
+	cloneTLS    = ` REQUIRE SSL`
+	clonedSQL   = `SELECT COALESCE(SUM(DATA), 0) FROM performance_schema.clone_progress`
+	unlinkSQL   = `RESET REPLICA ALL`
+	linksSQL    = `SELECT COUNT(*) FROM mysql.slave_master_info WHERE Host <> ''`
+	sleepersSQL = `SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER, SQL_MODE, TIME_ZONE, CHARACTER_SET_CLIENT, COLLATION_CONNECTION
+FROM information_schema.EVENTS WHERE STATUS LIKE '%SIDE\_DISABLED'`
+	// eventSessionSQL gives a session the settings of an event, since ALTER EVENT records them anew.
+	eventSessionSQL = `SET SESSION sql_mode = ?, time_zone = ?, character_set_client = ?, collation_connection = ?`
+	alterEventSQL   = `ALTER DEFINER = %s EVENT %s %s`
+)

@@ -13,6 +13,8 @@ import (
 type unfinished struct {
 	Snapshot string `json:"snapshot"`
 	Password string `json:"password"`
+	// Unpacking says that the files of a physical base were being written, and no server has started on them.
+	Unpacking bool `json:"unpacking,omitempty"`
 }
 
 func unfinishedIn(dir string) string { return filepath.Join(dir, "restore.json") }
@@ -20,6 +22,9 @@ func unfinishedIn(dir string) string { return filepath.Join(dir, "restore.json")
 // Unfinished names the snapshot of a restore into dir that did not finish, empty when there is none.
 func Unfinished(dir string) (snapshot string, err error) {
 	u, err := readUnfinished(dir)
+	if u.Unpacking { // New begins anew there, with any snapshot
+		return "", err
+	}
 	return u.Snapshot, err
 }
 
@@ -37,8 +42,8 @@ func readUnfinished(dir string) (u unfinished, err error) {
 	return u, nil
 }
 
-func (s *Server) remember(snapshot string) error {
-	text, err := json.Marshal(unfinished{Snapshot: snapshot, Password: s.account.Password})
+func (s *Server) remember(u unfinished) error {
+	text, err := json.Marshal(u)
 	if err != nil {
 		return err
 	}

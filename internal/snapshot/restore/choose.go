@@ -26,7 +26,7 @@ type Wanted struct {
 	Before topology.GTIDSet
 	// Timeline is the history to follow. 0 means the current one, or that of a named snapshot which is no part of it.
 	Timeline uint64
-	// Fits leaves out snapshots that this restore cannot use. It may be nil.
+	// Fits leaves out snapshots that this restore cannot use. Nil leaves out physical bases, from which only PlanNew restores.
 	Fits func(snapshot.Manifest) bool
 	// SnapshotOnly skips the binary log after the snapshot.
 	SnapshotOnly bool
@@ -84,6 +84,9 @@ var ErrUnreadable = errors.New("a newer snapshot cannot be read")
 // Even with an error, c.Manifest is set if a snapshot was found.
 func Choose(ctx context.Context, repository *snapshot.Repository, w Wanted) (c Choice, err error) {
 	c.codec = repository.Codec
+	if w.Fits == nil {
+		w.Fits = snapshot.Manifest.Logical
+	}
 	s := &choosing{Wanted: w, repository: repository}
 	if c.From, c.Manifest, err = s.snapshot(ctx); err != nil {
 		return c, err
@@ -93,6 +96,9 @@ func Choose(ctx context.Context, repository *snapshot.Repository, w Wanted) (c C
 		if err := c.chooseUnfinished(ctx, repository, w); err != nil {
 			return c, err
 		}
+	}
+	if c.Manifest.Physical && !w.Fits(c.Manifest) {
+		return c, fmt.Errorf("%s is a physical base, which holds files and no rows: %w", c.Manifest.ID, ErrMethod)
 	}
 	if !c.Manifest.Diverged.Empty() && !w.IncludeDiverged {
 		return c, fmt.Errorf("snapshot %s: %w: %s", c.Manifest.ID, ErrDiverged, c.Manifest.Diverged)
@@ -149,7 +155,7 @@ func (s *choosing) snapshot(ctx context.Context) (from snapshot.NamedStore, m sn
 		return from, m, err
 	}
 	for _, h := range slices.Backward(s.held) {
-		if s.precedes(h.Manifest) && (s.Fits == nil || s.Fits(h.Manifest)) {
+		if s.precedes(h.Manifest) && s.Fits(h.Manifest) {
 			if from, m, err = s.repository.Find(ctx, h.ID, time.Time{}); !errors.Is(err, snapshot.ErrDamaged) {
 				return from, m, err
 			}

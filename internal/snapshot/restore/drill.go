@@ -17,6 +17,7 @@ import (
 
 // Scratch is a factory of temporary, empty MySQL servers for drills (test restores).
 type Scratch interface {
+	BaseScratch
 	// Start starts a new, empty server. settings are those of the server that was backed up.
 	Start(ctx context.Context, settings map[string]string) (DrillServer, error)
 }
@@ -69,7 +70,8 @@ type Drills struct {
 // Run drills what a restore would use: the newest snapshot and the binary log after it, or else the named snapshot alone. If
 // a restore would be refused, the drill fails, and still tests the snapshot. The report is empty when there is no snapshot.
 func (d Drills) Run(ctx context.Context, name string) (snapshot.DrillReport, error) {
-	c, err := Choose(ctx, d.Repository, Wanted{Snapshot: name, SnapshotOnly: name != "", IncludeDiverged: name != "", LeasePurpose: "drill"})
+	c, err := PlanNew(ctx, d.Repository, Wanted{Snapshot: name, SnapshotOnly: name != "", IncludeDiverged: name != "", LeasePurpose: "drill"},
+		Faster, d.machine())
 	defer c.Release()
 	if c.Manifest.ID == "" || ctx.Err() != nil {
 		return snapshot.DrillReport{}, cmp.Or(err, context.Cause(ctx))
@@ -144,14 +146,14 @@ func (d *drill) timed(name string, do func() error) error {
 
 // run goes through the phases of a drill: start a server, restore, verify, replay, and test replication.
 func (d *drill) run(ctx context.Context) (err error) {
-	p, err := readMetadata(ctx, d.Store, d.Codec, d.Manifest)
+	p, err := d.metadata(ctx)
 	if err != nil {
 		return err
 	}
 	began := time.Now()
 	var server DrillServer
 	if err := d.timed("start", func() (err error) {
-		server, err = d.Scratch.Start(ctx, p.job.Schema.Settings)
+		server, err = d.start(ctx, p.job.Schema)
 		return err
 	}); err != nil {
 		return fmt.Errorf("start a server: %w", err)
@@ -162,7 +164,7 @@ func (d *drill) run(ctx context.Context) (err error) {
 	}
 	d.report.RTOSeconds = time.Since(began).Seconds()
 	if err := d.timed("verify", func() error {
-		if err := d.verify(ctx, server, p); err != nil {
+		if err := d.verify(ctx, server, p); err != nil || d.Manifest.Physical { // a base holds the values of generated columns
 			return err
 		}
 		wrong, err := server.Recompute(ctx, p.job.Schema.Settings)
@@ -192,6 +194,9 @@ func (d *drill) run(ctx context.Context) (err error) {
 
 // restore loads the snapshot into the drill's server, and adds the timings and notes of the load to the report.
 func (d *drill) restore(ctx context.Context, server DrillServer) error {
+	if d.Manifest.Physical { // the server has started on its files
+		return nil
+	}
 	target, err := server.Target()
 	if err != nil {
 		return err
@@ -276,6 +281,9 @@ func (d *drill) verify(ctx context.Context, server DrillServer, p metadata) erro
 		if !d.alreadyNoted(difference) {
 			d.fail("%s", difference)
 		}
+	}
+	if d.Manifest.Physical {
+		return d.readRows(ctx, point, schema, workers)
 	}
 	return d.compareRows(ctx, point, p, schema, workers)
 }

@@ -23,16 +23,17 @@ import (
 
 // pretender is a server of itemTable's rows that is filled, read back and drilled on.
 type pretender struct {
-	mu       sync.Mutex
-	job      Job
-	done     Checkpoint
-	rows     map[string][]byte // by key
-	finished bool
-	closed   int
-	loads    int
-	meddle   func() // before it is read back
-	joinErr  error
-	player   *fakePlayer
+	BaseScratch // it is given no physical base
+	mu          sync.Mutex
+	job         Job
+	done        Checkpoint
+	rows        map[string][]byte // by key
+	finished    bool
+	closed      int
+	loads       int
+	meddle      func() // before it is read back
+	joinErr     error
+	player      *fakePlayer
 }
 
 func (p *pretender) Begin(_ context.Context, job Job) (Checkpoint, error) {

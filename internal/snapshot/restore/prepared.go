@@ -16,7 +16,7 @@ func (s *choosing) beforePrepared(ctx context.Context, c *Choice) {
 		return
 	}
 	for _, h := range slices.Backward(s.held) {
-		if !h.Point.Before(c.Manifest.Point) || !s.precedes(h.Manifest) || s.Fits != nil && !s.Fits(h.Manifest) {
+		if !h.Point.Before(c.Manifest.Point) || !s.precedes(h.Manifest) || !s.Fits(h.Manifest) {
 			continue
 		}
 		from, m, err := s.repository.Find(ctx, h.ID, time.Time{})

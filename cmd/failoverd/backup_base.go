@@ -1,0 +1,77 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/backup"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// baseOnce takes one physical base, and shows how it goes.
+func (c *cli) baseOnce(ctx context.Context, service *backup.Service) error {
+	line := c.newProgressLine()
+	m, err := service.OnceBase(ctx, func(p snapshot.Progress) { line.show(progressText(p.Bytes, p.Estimate, p.Elapsed)) })
+	line.end()
+	if errors.Is(err, backup.ErrNotNow) {
+		return &exitError{code: exitRefused, message: err.Error(), cause: err,
+			hint: "\"systemctl kill --kill-whom=main -s USR1 failoverd-dump\" asks the running dump service for a physical base"}
+	}
+	if m.ID != "" {
+		c.printf("%s: a physical base of %s, %s, %s stored, in %s\n", c.paint(console.Good, m.ID), holdsText(m), console.Size(m.Totals.Bytes),
+			console.Size(m.Totals.StoredBytes), console.Took(m.Finished.Sub(m.Started).Milliseconds()))
+	}
+	return err
+}
+
+// orderBases asks the service for a physical base at each SIGUSR1, until ctx ends.
+func orderBases(ctx context.Context, service *backup.Service) {
+	asked := make(chan os.Signal, 1)
+	signal.Notify(asked, syscall.SIGUSR1)
+	go func() {
+		defer signal.Stop(asked)
+		for {
+			select {
+			case <-asked:
+				service.OrderBase()
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+}
+
+// printFiles lists the files of a physical base.
+func (c *cli) printFiles(m snapshot.Manifest) {
+	t := table{}
+	t.head("FILE", "SIZE")
+	for _, file := range m.Tables {
+		t.row(plain(file.Path()), plain(console.Size(file.Bytes)))
+	}
+	c.printTable(t)
+}
+
+// toVerify yields each store with the name of m, and with that of the newest physical base if withBase is set and there is one.
+func toVerify(ctx context.Context, repository *snapshot.Repository, m snapshot.Manifest,
+	withBase bool) iter.Seq2[snapshot.NamedStore, string] {
+	ids := []string{m.ID}
+	held, _ := repository.List(ctx) // the search for m has reported what cannot be read
+	if held = slices.DeleteFunc(held, snapshot.StoredSnapshot.Logical); withBase && len(held) > 0 {
+		ids = append(ids, held[len(held)-1].ID)
+	}
+	return func(yield func(snapshot.NamedStore, string) bool) {
+		for _, p := range repository.Places {
+			for _, id := range ids {
+				if !yield(p, id) {
+					return
+				}
+			}
+		}
+	}
+}

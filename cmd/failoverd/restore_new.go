@@ -1,0 +1,112 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/app/dump"
+	"github.com/failoverd/failoverd/internal/mysql/scratch"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// makesWholeServer says whether the flags ask for all of a new server. Only that can come from a physical base.
+func (r restoreFlags) makesWholeServer() bool {
+	return r.dir != "" && r.part.Empty() && r.without == restore.Without{}
+}
+
+// checkMethod checks --method.
+func (r restoreFlags) checkMethod() error {
+	switch method := restore.Method(r.method); {
+	case !slices.Contains([]restore.Method{"", restore.Faster, restore.Physical, restore.Logical}, method):
+		return fmt.Errorf("--method %q is not auto, physical or logical", r.method)
+	case method == restore.Physical && !r.makesWholeServer():
+		return errors.New("--method physical makes a whole new server: use it with --new, and without flags that leave something out")
+	}
+	return nil
+}
+
+// planRestore chooses what to restore.
+func planRestore(ctx context.Context, repository *snapshot.Repository, wanted restore.Wanted, r restoreFlags) (restore.Plan, error) {
+	if r.makesWholeServer() {
+		return restore.PlanNew(ctx, repository, wanted, restore.Method(r.method), dump.ThisMachine(r.mysqld))
+	}
+	choice, err := restore.Choose(ctx, repository, wanted)
+	return restore.Plan{Choice: choice}, err
+}
+
+// runPlan restores the plan's choice, or the logical snapshot if a physical base is unusable. plan and done then name that one.
+func (c *cli) runPlan(ctx context.Context, plan *restore.Plan, r restoreFlags, done *restoreOutput) (err error) {
+	for {
+		done.Snapshot, done.Store, done.Point = plan.Manifest.ID, plan.From.Name, plan.Manifest.Point
+		done.Timeline, done.Method, done.Why = plan.Timeline.Number, plan.Method(), plan.Why
+		if r.output == asTable && plan.Why != "" {
+			c.sayf("", "restoring from a %s: %s", kindText(plan.Manifest), plan.Why)
+		}
+		if r.output == asTable {
+			c.sayPlan(plan.Choice)
+			if !r.part.Empty() && plan.History == nil {
+				c.say("  note: ", "changes after the snapshot are not restored; --to-time or --before GTID restores them up to a point")
+			}
+		}
+		done.Result, err = c.runRestore(ctx, plan.Choice, r)
+		if _, unusable := errors.AsType[*dump.UnusableBaseError](err); !unusable {
+			return err
+		}
+		if !plan.FallBack() {
+			return &exitError{code: exitFailed, message: err.Error(), cause: err,
+				hint: "nothing is left of it. --method logical restores a logical snapshot, and --snapshot an older base"}
+		}
+		fmt.Fprintf(c.err, "warning: %v\n", err)
+	}
+}
+
+func kindText(m snapshot.Manifest) string {
+	if m.Physical {
+		return "physical base"
+	}
+	return "logical snapshot"
+}
+
+// holdsText says how many rows a snapshot holds, or how many files a physical base.
+func holdsText(m snapshot.Manifest) string {
+	if m.Physical {
+		return several(m.Totals.Tables, "file")
+	}
+	return groupText(m.Totals.Rows) + " rows"
+}
+
+// newServerOptions sizes the workers of --new by the machine unless --workers did, and shows each phase with the time left.
+func newServerOptions(choice restore.Choice, r restoreFlags, o restore.Options, line *progressLine) (_ restore.Options, stop func()) {
+	processors := dump.ThisMachine(r.mysqld).Processors
+	if !r.workersGiven {
+		o.Workers = scratch.Workers(processors)
+	}
+	began, phase := time.Now(), ""
+	o.Progress, stop = choice.Meter(processors, func(p restore.Progress) {
+		text := restoreText(p)
+		if p.Phase == restore.PhaseReplay {
+			text = replayText(p)
+		}
+		text += "; " + console.Age(time.Since(began).Milliseconds()) + " so far"
+		if p.Phase != phase {
+			phase = p.Phase
+			line.showNow(text)
+			return
+		}
+		line.show(text)
+	})
+	return o, stop
+}
+
+// showNow is show, but a log or a pipe gets the line at once.
+func (p *progressLine) showNow(text string) {
+	p.mu.Lock()
+	p.saidAt = time.Now().Add(-sayEvery)
+	p.mu.Unlock()
+	p.show(text)
+}

@@ -1,0 +1,139 @@
+package dump
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/capacity"
+	"github.com/failoverd/failoverd/internal/mysql"
+	source "github.com/failoverd/failoverd/internal/mysql/dump"
+	"github.com/failoverd/failoverd/internal/mysql/load"
+	"github.com/failoverd/failoverd/internal/mysql/scratch"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// cloner returns what copies the server's files for a physical base. The configuration must name base.dir.
+func (s *Setup) cloner() scratch.Cloner {
+	return scratch.Cloner{Donor: s.server, CA: s.cfg.MySQL.CA, Dir: s.cfg.Base.Dir, Product: s.cfg.Product,
+		Mysqld: cmp.Or(s.cfg.Base.Mysqld, s.cfg.Drill.Mysqld), Workers: s.cfg.Workers, BytesPerSecond: s.cfg.BytesPerSecond,
+		Source: func(server mysql.Config) snapshot.Source { return source.New(server) }}
+}
+
+// tidyCloner returns the cloner after it has removed what a killed service left, or nil if no physical bases are configured.
+func (s *Setup) tidyCloner() snapshot.Cloner {
+	if s.cfg.Base.Dir == "" {
+		return nil
+	}
+	cloner := s.cloner()
+	if err := cloner.Tidy(); err != nil { // logical snapshots do not need the directory
+		s.Log.Warn("the directory for physical bases cannot be used", "error", err)
+	}
+	return cloner
+}
+
+// ThisMachine describes this machine to a choice between a physical base and a logical snapshot. mysqld is as in NewServer.
+func ThisMachine(mysqld string) restore.Machine {
+	return restore.Machine{Processors: runtime.GOMAXPROCS(0),
+		Version: func(ctx context.Context) (string, error) { return scratch.Version(ctx, mysqld) }}
+}
+
+// UnusableBaseError means that no server came of a physical base. The directory is empty again.
+type UnusableBaseError struct{ error }
+
+// Unwrap returns the cause.
+func (e *UnusableBaseError) Unwrap() error { return e.error }
+
+// restoreBase makes the server from a physical base, replays the binary log and stops the server.
+func (n NewServer) restoreBase(ctx context.Context, choice restore.Choice, o restore.Options) (result restore.Result, err error) {
+	server, schema, err := n.startOnBase(ctx, choice, o, &result.Report)
+	if err != nil {
+		return result, err
+	}
+	notes, err := load.Settle(ctx, server.Config(), schema)
+	result.Report.Notes = notes
+	if err == nil {
+		err = choice.AfterUnpack(ctx, RestoreServer(server.Config(), load.Options{Tell: n.Warn}), o, &result)
+	}
+	if err == nil {
+		err = server.Forget(ctx)
+	}
+	return result, stopRestored(ctx, server, o, err)
+}
+
+// startOnBase unpacks a physical base and starts a server on it, or starts the one of an unfinished restore.
+func (n NewServer) startOnBase(ctx context.Context, choice restore.Choice, o restore.Options,
+	report *restore.Report) (server *scratch.Server, schema snapshot.Schema, err error) {
+	m, began, unpacked := choice.Manifest, time.Now(), false
+	unusable := func(err error) error {
+		if ctx.Err() != nil {
+			return err
+		}
+		return &UnusableBaseError{fmt.Errorf("physical base %s: %w", m.ID, err)}
+	}
+	if schema, err = choice.Schema(ctx); err != nil {
+		return nil, schema, unusable(err)
+	}
+	endPhase := func(name string) {
+		report.Phases = append(report.Phases, snapshot.Phase{Name: name, Seconds: time.Since(began).Seconds()})
+		began = time.Now()
+	}
+	report.Tables = len(schema.Tables)
+	server, err = scratch.New(ctx, scratch.Options{Dir: n.Dir, Mysqld: n.Mysqld, Settings: schema.Settings, Snapshot: m.ID,
+		Work: choice.Work(), Files: func(ctx context.Context, dataDir string) error {
+			unpacked = true
+			if err := checkRoom(dataDir, m.Totals.Bytes); err != nil {
+				return err
+			}
+			if err := choice.Unpack(ctx, dataDir, o); err != nil {
+				return err
+			}
+			report.Bytes = m.Totals.Bytes
+			endPhase(restore.PhaseUnpack)
+			o.Tell(restore.PhaseStartNew)
+			return nil
+		}})
+	switch {
+	case err != nil && unpacked:
+		return nil, schema, unusable(err)
+	case err != nil:
+		return nil, schema, err
+	}
+	endPhase(restore.PhaseStartNew)
+	if !unpacked { // the replay checks a server that it has begun with
+		return server, schema, nil
+	}
+	executed, err := server.Executed(ctx)
+	if err == nil && !executed.Equal(m.GTIDs) {
+		err = fmt.Errorf("its server holds %s, and should hold %s", executed, m.GTIDs)
+	}
+	if err != nil {
+		return nil, schema, unusable(errors.Join(err, server.Remove()))
+	}
+	return server, schema, nil
+}
+
+// checkRoom returns an error if the disk of dataDir cannot take so many bytes.
+func checkRoom(dataDir string, bytes int64) error {
+	free, err := capacity.Disk(dataDir)
+	if err == nil && free < bytes {
+		err = fmt.Errorf("%s has %d MB free, and the files need %d MB", filepath.Dir(dataDir), free/1e6, bytes/1e6)
+	}
+	return err
+}
+
+// stopRestored shuts down a server whose restore ended with err. If that is not nil, it returns a PartialRestoreError.
+func stopRestored(ctx context.Context, server *scratch.Server, o restore.Options, err error) error {
+	o.Tell(restore.PhaseStop)
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
+	defer cancel()
+	if stopErr := server.Stop(stopping); err == nil {
+		return stopErr
+	}
+	return &PartialRestoreError{err}
+}

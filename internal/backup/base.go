@@ -1,0 +1,156 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// BaseTiming holds the facts that decide whether a physical base is due.
+type BaseTiming struct {
+	Timing
+	// Logical says that there is a logical snapshot. That one comes first: more can be restored from it.
+	Logical bool
+}
+
+// basePause is the shortest pause after a physical base that failed. An attempt may have copied the whole server.
+const basePause = 10 * time.Minute
+
+// BaseDue says whether a physical base is to begin now. Without Every, one is taken only when a person asks for it.
+func BaseDue(t BaseTiming) bool {
+	if t.Ordered {
+		return t.Wait == ""
+	}
+	pause := retry.Backoff{First: min(basePause, t.Every), Max: t.Every}.After(t.Failures)
+	if t.Every <= 0 || !t.Logical || t.Failures > 0 && t.Now.Before(t.Failed.Add(pause)) {
+		return false
+	}
+	t.Product, t.Failures = t.Product+"/base", 0
+	begin, _ := Due(t.Timing)
+	return begin
+}
+
+// OrderBase asks a running service for a physical base now.
+func (s *Service) OrderBase() { s.set(func() { s.baseOrdered = true }) }
+
+// takeBases takes a physical base whenever one is due. Snapshots and shipping go on meanwhile.
+func (s *Service) takeBases(ctx context.Context) {
+	t := BaseTiming{Timing: Timing{Product: s.config.Product, Every: s.config.BaseEvery}}
+	var taken snapshot.Manifest // a survey that began before it was stored does not know it
+	for ; ctx.Err() == nil; retry.Sleep(ctx, beat) {
+		s.set(func() {
+			t.Now, t.Wait, t.Ordered, t.Logical = time.Now(), s.waitLocked(), s.baseOrdered, s.survey.Newest != nil
+			t.Acks, t.Newest = s.orders.Acks && t.Now.Sub(s.heard) < waitRequestTimeout, s.survey.PhysicalBegan
+			if t.Newest.Before(taken.Started) && s.survey.At.Before(taken.Finished.Add(2*tendEvery)) {
+				t.Newest = taken.Started
+			}
+		})
+		if !BaseDue(t) {
+			continue
+		}
+		s.config.Logger.Info("physical base begun", "product", s.config.Product)
+		m, err := s.takeBase(ctx, nil)
+		_, gaveWay := errors.AsType[yielded](err)
+		switch {
+		case ctx.Err() != nil:
+		case gaveWay:
+			s.config.Logger.Info("physical base interrupted", "why", err)
+			continue
+		case err != nil:
+			s.config.Logger.Error("physical base failed", "error", err)
+			if t.Failures, t.Failed = t.Failures+1, time.Now(); t.Failures == 1 || t.Ordered {
+				s.note(wire.Event{What: "snapshot", Outcome: "failed: no physical base: " + err.Error(), Why: "logical snapshots go on"})
+			}
+		default:
+			s.config.Logger.Info("physical base taken", "id", m.ID, "bytes", m.Totals.Bytes, "stored", m.Totals.StoredBytes,
+				"took", m.Finished.Sub(m.Started).Round(time.Millisecond))
+			if t.Failures > 0 {
+				s.note(wire.Event{What: "snapshot", Outcome: "done", Why: "the physical base " + m.ID + " is complete"})
+			}
+			taken, t.Failures = m, 0
+			s.wake()
+		}
+		s.set(func() { s.baseOrdered = s.baseOrdered && !t.Ordered })
+	}
+}
+
+// takeBase takes one physical base, and gives it up when a snapshot would be given up. The error is then a yielded.
+func (s *Service) takeBase(ctx context.Context, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
+	task := s.task()
+	task.Physical = true
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	s.set(func() { s.base = runningBase{epoch: task.Epoch, cancel: cancel} })
+	defer s.set(func() { s.base = runningBase{} })
+	m, err := s.config.Work.Take(ctx, task, tell)
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return m, err
+}
+
+// runningBase is the physical base that is being taken, zero while there is none.
+type runningBase struct {
+	epoch  uint64
+	cancel context.CancelCauseFunc
+}
+
+// OnceBase takes one physical base now and brings it to all stores.
+func (s *Service) OnceBase(ctx context.Context, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
+	s.surveyStores(ctx)
+	if s.config.Leader != nil {
+		s.exchange(ctx, once)
+		listening, stop := context.WithCancel(ctx)
+		done := make(chan struct{})
+		go func() { // a failover may begin in the hours that this takes
+			defer close(done)
+			for retry.Sleep(listening, beat) {
+				s.exchange(listening, once)
+			}
+		}()
+		defer func() { stop(); <-done; s.leave(ctx, once) }()
+	}
+	if why := s.wait(); why != "" {
+		return snapshot.Manifest{}, fmt.Errorf("%w: %s", ErrNotNow, why)
+	}
+	m, err := s.takeBase(ctx, tell)
+	if err != nil {
+		return snapshot.Manifest{}, err
+	}
+	return m, s.config.Work.Tend(ctx, s.chain())
+}
+
+// lockFor takes the lock that a backup needs. A physical base leaves the server's lock to the snapshots that run beside it; its
+// Cloner has a lock of its own.
+func (c *Runner) lockFor(ctx context.Context, t TakeOptions) (release func(), err error) {
+	switch {
+	case !t.Physical:
+		return c.Lock(ctx)
+	case c.Cloner == nil:
+		return nil, errors.New("base.dir is not set: name a directory with room for all of the server's files")
+	}
+	return func() {}, nil
+}
+
+// scrubBase reads the newest physical base of a store, if there is one.
+func (c *Runner) scrubBase(ctx context.Context, p snapshot.NamedStore) []error {
+	manifests, _ := c.Repository.ListIn(ctx, p) // the scrub of the snapshot reports what cannot be read
+	if manifests = slices.DeleteFunc(manifests, snapshot.Manifest.Logical); len(manifests) == 0 {
+		return nil
+	}
+	newest := manifests[len(manifests)-1]
+	damages, err := snapshot.ScrubListed(ctx, p.Store, c.Repository.Codec, newest)
+	if len(damages) > 0 {
+		err = fmt.Errorf("physical base %s: %s", newest.ID, damages[0])
+	}
+	if err != nil {
+		return []error{err}
+	}
+	return nil
+}

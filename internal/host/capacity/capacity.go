@@ -1,0 +1,77 @@
+// Package capacity says how much memory and disk this process can use.
+package capacity
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// Memory returns the bytes that this process and its children can use without swapping: what the kernel calls available, or the
+// lowest limit of its control groups. It returns 0 on a system that does not say.
+func Memory() int64 { return memoryIn(os.DirFS("/")) }
+
+func memoryIn(root fs.FS) (least int64) {
+	bound := func(bytes int64) {
+		if bytes > 0 && (least == 0 || bytes < least) {
+			least = bytes
+		}
+	}
+	for line := range strings.Lines(read(root, "proc/meminfo")) {
+		var kilobytes int64
+		if _, err := fmt.Sscanf(line, "MemAvailable: %d kB", &kilobytes); err == nil {
+			bound(kilobytes << 10)
+		}
+	}
+	for _, file := range limitFiles(read(root, "proc/self/cgroup")) {
+		if bytes, err := strconv.ParseInt(read(root, file), 10, 64); err == nil { // a group without a limit says "max"
+			bound(bytes)
+		}
+	}
+	return least
+}
+
+// limitFiles lists the files with the memory limits of a process's control groups and of their parents (cgroups(7)).
+func limitFiles(groups string) (files []string) {
+	for line := range strings.Lines(groups) {
+		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
+		controller, group, _ := strings.Cut(rest, ":")
+		names := map[string][]string{"": {"memory.max", "memory.high"}, "memory": {"memory.limit_in_bytes"}}[controller]
+		for group = path.Join("/", group); ; group = path.Dir(group) {
+			for _, name := range names {
+				files = append(files, path.Join("sys/fs/cgroup", controller, group, name))
+			}
+			if group == "/" {
+				break
+			}
+		}
+	}
+	return files
+}
+
+// read returns a file's text, or "" if it cannot be read.
+func read(root fs.FS, name string) string {
+	text, _ := fs.ReadFile(root, name)
+	return strings.TrimSpace(string(text))
+}
+
+// Disk returns the bytes that are free in dir. If dir does not exist yet, its nearest parent counts.
+func Disk(dir string) (int64, error) {
+	for {
+		var stat syscall.Statfs_t
+		err := syscall.Statfs(dir, &stat)
+		if err == nil {
+			return int64(stat.Bavail) * int64(stat.Bsize), nil
+		}
+		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+			return 0, fmt.Errorf("free space in %s: %w", dir, err)
+		}
+		dir = filepath.Dir(dir)
+	}
+}

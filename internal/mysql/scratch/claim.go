@@ -1,0 +1,61 @@
+package scratch
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/failoverd/failoverd/internal/host/owned"
+)
+
+// errClaimed says that another process takes a physical base in the same directory.
+var errClaimed = errors.New("another process is taking a physical base")
+
+// work is the directory of a clone. It is the same each time, so that what a killed process left is found.
+func (c Cloner) work() string { return filepath.Join(c.Dir, "failoverd-base-"+c.Product) }
+
+// claim locks the directory of a clone and empties it. release removes it. A process that is killed loses the lock.
+func (c Cloner) claim() (release func() error, err error) {
+	if err := owned.MkdirAll(c.work(), 0o700); err != nil {
+		return nil, fmt.Errorf("%w. Under systemd, a base.dir outside /var/lib/failoverd-dump needs ReadWritePaths= in the unit", err)
+	}
+	lock, err := os.Open(c.work())
+	if err != nil {
+		return nil, err
+	}
+	if err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) || !isStill(lock) {
+		err = fmt.Errorf("%w in %s", errClaimed, c.work())
+	}
+	if err == nil {
+		err = empty(c.work())
+	}
+	if err != nil {
+		lock.Close()
+		return nil, err
+	}
+	return func() error { return errors.Join(os.RemoveAll(c.work()), lock.Close()) }, nil
+}
+
+// isStill says whether an open directory is still the one of its name. The last holder of its lock may have removed it.
+func isStill(dir *os.File) bool {
+	opened, err := dir.Stat()
+	if err != nil {
+		return false
+	}
+	named, err := os.Stat(dir.Name())
+	return err == nil && os.SameFile(opened, named)
+}
+
+// Tidy removes what a killed process left of a clone. It leaves one alone that is being taken.
+func (c Cloner) Tidy() error {
+	release, err := c.claim()
+	if errors.Is(err, errClaimed) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return release()
+}

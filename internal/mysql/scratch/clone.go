@@ -1,0 +1,244 @@
+package scratch
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// Cloner copies a server's files with MySQL's CLONE. A temporary mysqld of our own receives them over the network, so this
+// program needs no access to the donor's files and may run on another host.
+type Cloner struct {
+	Donor mysql.Config
+	// CA is the file of the authority that signed the donor's certificate. With it, the copy needs TLS.
+	CA string
+	// Dir gets a directory of Product's, which holds the whole copy until it is stored.
+	Dir, Product string
+	// Mysqld is as in Options.
+	Mysqld  string
+	Workers int
+	// BytesPerSecond bounds what the donor reads; 0 is no bound.
+	BytesPerSecond int64
+	// Source is the adapter that reads a server's definitions.
+	Source func(mysql.Config) snapshot.Source
+}
+
+var _ snapshot.Cloner = Cloner{}
+
+// little is the work of a server that only receives or recovers a clone, bytes. It keeps that server small.
+const little = 16 << 20
+
+// Clone implements snapshot.Cloner. It starts a server on the copy once: that proves that the copy works, tells its exact GTIDs,
+// and takes the donor's replication settings out of it.
+func (c Cloner) Clone(ctx context.Context, disabledEvents []string, tell func(bytes, of int64)) (clone snapshot.Clone, err error) {
+	release, err := c.claim()
+	if err != nil {
+		return clone, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, release())
+		}
+	}()
+	d, err := c.inspect(ctx)
+	if err != nil {
+		return clone, err
+	}
+	clone.Remove, clone.About = release, snapshot.About{UUID: d.variables["server_uuid"], Version: d.variables["version"]}
+	dir, err := filepath.Abs(filepath.Join(c.work(), "copy"))
+	if err != nil {
+		return clone, err
+	}
+	server, err := New(ctx, Options{Dir: dir, Mysqld: c.Mysqld, Settings: d.variables, Work: little,
+		// Without a binary log nothing that is done to the copy gets a GTID.
+		more: []string{"--skip-log-bin", "--relay-log=" + filepath.Join(dir, "relay")},
+		Files: func(ctx context.Context, dataDir string) error {
+			err := c.receive(ctx, d, dataDir, tell)
+			clone.About.At = time.Now() // the copy holds no later commit
+			return err
+		}})
+	if err != nil {
+		return clone, err
+	}
+	defer server.end()
+	if err := c.prepare(ctx, server, d, disabledEvents, &clone); err != nil {
+		return clone, fmt.Errorf("the clone of %s: %w", c.Donor.Addr, err)
+	}
+	clone.Dir = server.data()
+	return clone, nil
+}
+
+// receive copies the donor into dataDir, which must not exist.
+func (c Cloner) receive(ctx context.Context, d donor, dataDir string, tell func(bytes, of int64)) (err error) {
+	host, portText, err := net.SplitHostPort(c.Donor.Addr)
+	if err != nil {
+		return err
+	}
+	port, err := strconv.Atoi(portText)
+	if err != nil {
+		return fmt.Errorf("%q is not host:port", c.Donor.Addr)
+	}
+	recipient, err := New(ctx, Options{Dir: filepath.Join(c.work(), "recipient"), Mysqld: c.Mysqld, Settings: d.variables, Work: little,
+		more: []string{"--character-set-filesystem=" + d.variables["character_set_filesystem"]}})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, recipient.Remove()) }()
+	mebibytes := (c.BytesPerSecond + 1<<20 - 1) >> 20
+	if _, err := recipient.db.ExecContext(ctx, cloneSettingsSQL, c.Donor.Addr, max(c.Workers, 1), mebibytes, c.CA); err != nil {
+		return fmt.Errorf("prepare a server for the clone: %w", err)
+	}
+	statement := cloneSQL
+	if c.CA != "" {
+		statement += cloneTLS
+	}
+	ended := make(chan error, 1)
+	go func() {
+		_, err := recipient.db.ExecContext(ctx, statement, c.Donor.Account.User, host, port, c.Donor.Account.Password, dataDir)
+		ended <- err
+	}()
+	for copied, moved := int64(0), time.Now(); time.Since(moved) < stalled; {
+		select {
+		case err := <-ended:
+			return conn.WrapError("clone "+c.Donor.Addr, err, c.Donor.Account.Password)
+		case <-time.After(time.Second):
+		}
+		if bytes, err := conn.Column[int64](ctx, recipient.db, clonedSQL); err == nil && bytes[0] != copied {
+			copied, moved = bytes[0], time.Now()
+			tell(copied, d.bytes)
+		}
+	}
+	return fmt.Errorf("clone %s: it has sent nothing for %s", c.Donor.Addr, stalled)
+}
+
+// stalled is how long a clone may copy nothing before it is given up.
+const stalled = 30 * time.Minute
+
+// prepare makes a base of the copy on which server runs, notes in clone what it holds, and shuts the server down.
+func (c Cloner) prepare(ctx context.Context, server *Server, d donor, disabledEvents []string, clone *snapshot.Clone) error {
+	if err := checkClonable(ctx, server.db); err != nil { // a table may have been made during the copy
+		return err
+	}
+	if err := server.unlink(ctx); err != nil {
+		return fmt.Errorf("remove its replication settings: %w", err)
+	}
+	if disabledEvents != nil {
+		if err := server.setEvents(ctx, disabledEvents); err != nil {
+			return err
+		}
+	}
+	if _, err := server.db.ExecContext(ctx, closeServerSQL); err != nil {
+		return err
+	}
+	point, err := c.Source(server.Config()).Open(ctx, 1)
+	if err != nil {
+		return err
+	}
+	clone.About.GTIDs = point.About().GTIDs
+	clone.Schema, err = point.Schema(ctx)
+	if err = errors.Join(err, point.Close()); err != nil {
+		return err
+	}
+	clone.Schema.Accounts = slices.DeleteFunc(clone.Schema.Accounts, func(a snapshot.Account) bool {
+		return a.User+"@"+a.Host == server.Own()
+	})
+	for name := range clone.Schema.Settings { // the files hold none of them
+		if value, known := d.variables[name]; known {
+			clone.Schema.Settings[name] = value
+		}
+	}
+	clone.Schema.Settings[systemFiles] = d.variables[systemFiles]
+	if err := errors.Join(server.Forget(ctx), server.Stop(ctx)); err != nil {
+		return err
+	}
+	return removeIdentity(server.data())
+}
+
+// unlink removes the donor's replication channels, so that no server on the copy ever connects to the donor's source.
+func (s *Server) unlink(ctx context.Context) error {
+	for _, statement := range []string{openServerSQL, unlinkSQL} {
+		if _, err := s.db.ExecContext(ctx, statement); err != nil {
+			return err
+		}
+	}
+	var links int
+	if err := s.db.QueryRowContext(ctx, linksSQL).Scan(&links); err != nil || links == 0 {
+		return err
+	}
+	return fmt.Errorf("%d channels are left", links)
+}
+
+// sleeper is an event that is disabled because it came by replication.
+type sleeper struct{ database, name, definer, sqlMode, zone, charset, collation string }
+
+// setEvents gives the events that came by replication the state that they have at the master, as a logical restore does.
+func (s *Server) setEvents(ctx context.Context, disabled []string) error {
+	var e sleeper
+	var all []sleeper
+	into := []any{&e.database, &e.name, &e.definer, &e.sqlMode, &e.zone, &e.charset, &e.collation}
+	if err := conn.EachRow(ctx, s.db, sleepersSQL, into, func() { all = append(all, e) }); err != nil {
+		return err
+	}
+	s.db.SetMaxIdleConns(0) // no session is used again with an event's settings
+	for _, e := range all {
+		state := "ENABLE"
+		if slices.Contains(disabled, e.database+"."+e.name) {
+			state = "DISABLE"
+		}
+		if err := e.set(ctx, s.db, state); err != nil {
+			return fmt.Errorf("event %s.%s: %w", e.database, e.name, err)
+		}
+	}
+	return nil
+}
+
+func (e sleeper) set(ctx context.Context, db *sql.DB, state string) error {
+	session, err := db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+	at := strings.LastIndex(e.definer, "@")
+	definer := sqltext.Identifier(e.definer[:max(at, 0)]) + "@" + sqltext.Identifier(e.definer[at+1:])
+	statement := fmt.Sprintf(alterEventSQL, definer, sqltext.Identifier(e.database, e.name), state)
+	if strings.ContainsFunc(statement, func(r rune) bool { return r > 127 }) {
+		e.charset = "utf8mb4" // the names are in it
+	}
+	if _, err := session.ExecContext(ctx, eventSessionSQL, e.sqlMode, e.zone, e.charset, e.collation); err != nil {
+		return err
+	}
+	_, err = session.ExecContext(ctx, statement)
+	return err
+}
+
+// removeIdentity removes what each restored server must make for itself: its UUID, keys and spare files, and the traces of the clone.
+func removeIdentity(dataDir string) error {
+	redo := filepath.Join(dataDir, "#innodb_redo")
+	spare, _ := os.ReadDir(redo) // before 8.0.30 there is none
+	for _, entry := range spare {
+		if strings.HasSuffix(entry.Name(), "_tmp") {
+			_ = os.Remove(filepath.Join(redo, entry.Name())) // it only takes room
+		}
+	}
+	held, err := os.ReadDir(dataDir)
+	for _, entry := range held {
+		own := slices.Contains([]string{"auto.cnf", "#clone", "#innodb_temp"}, entry.Name())
+		if own || slices.Contains([]string{".pem", ".dblwr"}, filepath.Ext(entry.Name())) {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dataDir, entry.Name())))
+		}
+	}
+	return err
+}

@@ -1,0 +1,129 @@
+package scratch
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+	"time"
+
+	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/failoverd/failoverd/internal/host/capacity"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// donor is what is known of the server that is to be cloned.
+type donor struct {
+	variables map[string]string
+	bytes     int64 // of its InnoDB files
+}
+
+// asking bounds the questions to a donor. They open each of its tablespaces.
+const asking = 5 * time.Minute
+
+// Check says why no physical base can be taken now: for a reason in the server, in the mysqld here, or in the disk.
+func (c Cloner) Check(ctx context.Context) error {
+	release, err := c.claim()
+	if errors.Is(err, errClaimed) {
+		return nil // one is being taken, and its files are on the disk
+	}
+	if err != nil {
+		return err
+	}
+	_, err = c.inspect(ctx)
+	return errors.Join(err, release())
+}
+
+// inspect asks the donor, and returns an error if its clone would fail or lack something.
+func (c Cloner) inspect(ctx context.Context) (d donor, err error) {
+	host, _, _ := net.SplitHostPort(c.Donor.Addr)
+	if ip, err := netip.ParseAddr(host); err == nil && ip.Is6() {
+		return d, fmt.Errorf("CLONE takes no IPv6 address such as %s: give the server's name in server.addr", host)
+	}
+	if d, err = c.ask(ctx); err != nil {
+		return d, fmt.Errorf("server %s: %w", c.Donor.Addr, err)
+	}
+	here, err := Version(ctx, c.Mysqld)
+	if err != nil {
+		return d, err
+	}
+	free, err := capacity.Disk(c.Dir)
+	if err != nil {
+		return d, err
+	}
+	return d, c.objection(d, here, free)
+}
+
+func (c Cloner) ask(ctx context.Context) (donor, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, asking, fmt.Errorf("it did not answer within %s", asking))
+	defer cancel()
+	config := c.Donor.Login().DriverConfig()
+	config.Params = conn.SessionSettings()
+	config.Params["max_execution_time"] = "0"
+	connector, err := driver.NewConnector(config)
+	if err != nil {
+		return donor{}, err
+	}
+	db := sql.OpenDB(connector)
+	defer db.Close()
+	d := donor{variables: map[string]string{}}
+	var name, value string
+	if err := conn.EachRow(ctx, db, variablesSQL, []any{&name, &value}, func() { d.variables[name] = value }); err != nil {
+		return d, err
+	}
+	if err := db.QueryRowContext(ctx, cloneBytesSQL).Scan(&d.bytes); err != nil {
+		return d, err
+	}
+	return d, checkClonable(ctx, db)
+}
+
+// checkClonable returns an error if a server has data that a physical base cannot hold.
+func checkClonable(ctx context.Context, db *sql.DB) error {
+	for _, check := range []struct{ query, refusal string }{
+		{otherEnginesSQL, "CLONE copies only InnoDB tables, so a physical base would lack the rows of %s. " +
+			"Convert them with ALTER TABLE … ENGINE = InnoDB"},
+		{encryptedSQL, "a physical base could not be read without the server's keyring, which encrypts %s. Use ENCRYPTION = 'N'"},
+		{outsideSQL, "a physical base holds only the data directory, and not %s. Make these tables again without DATA DIRECTORY"},
+	} {
+		found, err := conn.Column[string](ctx, db, check.query)
+		if err != nil {
+			return err
+		}
+		if len(found) > 0 {
+			return fmt.Errorf(check.refusal+", or remove base from the configuration: logical snapshots hold them", strings.Join(found, ", "))
+		}
+	}
+	return nil
+}
+
+// besideFiles is the disk that two temporary servers and the copied redo log take, bytes.
+const besideFiles = 1 << 30
+
+// objection says what speaks against a clone of d, by a mysqld of that version, onto a disk with so many free bytes.
+func (c Cloner) objection(d donor, version string, free int64) error {
+	_, hasPlugin := d.variables["clone_max_concurrency"]
+	_, allowsDDL := d.variables["clone_block_ddl"]
+	need := d.bytes + d.bytes/10 + besideFiles
+	switch {
+	case !hasPlugin:
+		return fmt.Errorf("server %s has no clone plugin: add plugin_load_add = clone=mysql_clone.so to its my.cnf and restart it", c.Donor.Addr)
+	case !allowsDDL:
+		return fmt.Errorf("server %s has MySQL %s, whose CLONE holds up the applier: a physical base needs 8.0.27 or later", c.Donor.Addr,
+			d.variables["version"])
+	case d.variables["gtid_mode"] != "ON":
+		return fmt.Errorf("server %s has gtid_mode %s: without GTIDs a base's place in the history is not known", c.Donor.Addr,
+			d.variables["gtid_mode"])
+	case snapshot.Series(d.variables["version"]) != snapshot.Series(version):
+		return fmt.Errorf("server %s has MySQL %s, and the mysqld here is %s: name one of the server's version in base.mysqld", c.Donor.Addr,
+			d.variables["version"], version)
+	case free < need:
+		return fmt.Errorf("%s has %d MB free, and a physical base needs %d MB there while it is taken: make room, or change base.dir", c.Dir,
+			free/1e6, need/1e6)
+	}
+	return nil
+}

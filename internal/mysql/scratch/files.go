@@ -1,0 +1,72 @@
+package scratch
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// systemFiles is the setting that names the files of InnoDB's system tablespace. A server on a physical base must have its source's.
+const systemFiles = "innodb_data_file_path"
+
+var systemFilesForm = regexp.MustCompile(`^[A-Za-z0-9_.:;-]+$`)
+
+// startOnFiles has the data directory written, and starts the server on it with the text of its my.cnf.
+func (s *Server) startOnFiles(ctx context.Context, o Options, config string) error {
+	if o.Snapshot != "" {
+		if err := s.remember(unfinished{Snapshot: o.Snapshot, Unpacking: true}); err != nil {
+			return err
+		}
+	}
+	if files := o.Settings[systemFiles]; systemFilesForm.MatchString(files) {
+		config += fmt.Sprintf("%s=%s\n", systemFiles, files)
+	}
+	if err := os.WriteFile(s.config(), []byte(config), 0o640); err != nil {
+		return err
+	}
+	if err := o.Files(ctx, s.data()); err != nil {
+		return err
+	}
+	first := filepath.Join(s.dir, "first.sql")
+	if err := os.WriteFile(first, fmt.Appendf(nil, accountStatements, s.account.User, s.account.Password), 0o600); err != nil {
+		return err
+	}
+	defer os.Remove(first)
+	s.recovers = true
+	return s.start(ctx, append(o.arguments(), "--init-file="+first))
+}
+
+func (s *Server) data() string { return filepath.Join(s.dir, "data") }
+
+// Executed returns the transactions that the server holds.
+func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
+	seen, err := s.look(ctx, false, false)
+	return seen.executed, err
+}
+
+var versionForm = regexp.MustCompile(`Ver (\d+\.\d+\.\d+)`)
+
+// Version returns the version of the program that Options.Mysqld stands for, such as 8.4.6.
+func Version(ctx context.Context, mysqld string) (string, error) {
+	in, err := findInstall(mysqld)
+	if err != nil {
+		return "", err
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	said, err := exec.CommandContext(ctx, in.mysqld, "--no-defaults", "--version").Output()
+	if err != nil {
+		return "", fmt.Errorf("%s --version: %w", in.mysqld, err)
+	}
+	found := versionForm.FindSubmatch(said)
+	if found == nil {
+		return "", fmt.Errorf("%s --version names no version: %q", in.mysqld, said)
+	}
+	return string(found[1]), nil
+}

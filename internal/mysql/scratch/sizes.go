@@ -1,0 +1,66 @@
+package scratch
+
+import (
+	"fmt"
+	"runtime"
+
+	"github.com/failoverd/failoverd/internal/host/capacity"
+)
+
+// machine is what a server can use here, within the limits of the control group. Memory and disk are bytes, 0 when not known.
+type machine struct {
+	memory, disk int64
+	processors   int
+}
+
+// sizes are those of a server that is being filled. All but threads are bytes.
+type sizes struct {
+	pool, redo, sortBuffer int64
+	threads                int
+}
+
+const (
+	// poolStep is the unit in which InnoDB allocates its buffer pool.
+	poolStep = 128 << 20
+	// besidePool is the memory that mysqld and this program take without a buffer pool.
+	besidePool = 768 << 20
+	// unknownWork is assumed of a server of which nobody said how much it gets.
+	unknownWork = 256 << 20
+)
+
+// sizesFor sizes a server to which about work bytes will be written. More than the work needs would only slow its start.
+func sizesFor(m machine, work int64) sizes {
+	if work <= 0 {
+		work = unknownWork
+	}
+	spare := int64(1 << 30)
+	if m.memory > 0 {
+		spare = max(m.memory-besidePool, 0)
+	}
+	s := sizes{threads: min(max(m.processors, 2), 32)}
+	s.pool = max(min(spare/2, 2*work+poolStep-1)/poolStep, 1) * poolStep // indexes and half-filled pages double the rows
+	s.redo = min(2*work, 2*s.pool, 16<<30)
+	if m.disk > 0 {
+		s.redo = min(s.redo, m.disk/10)
+	}
+	s.redo = max(s.redo>>20, 64) << 20
+	// Each session that builds an index takes a sort buffer.
+	s.sortBuffer = min(max(spare/8/int64(Workers(m.processors)), 1<<20), 256<<20)
+	return s
+}
+
+// Workers returns how many sessions fill a new server on a machine with so many processors.
+func Workers(processors int) int { return min(max(processors, 4), 32) }
+
+// arguments are the options with which the server is started.
+func (o Options) arguments() []string {
+	disk, _ := capacity.Disk(o.Dir) // the redo log is then sized without it
+	s := sizesFor(machine{memory: capacity.Memory(), disk: disk, processors: runtime.GOMAXPROCS(0)}, o.Work)
+	if o.Memory > 0 {
+		s.pool = o.Memory
+	}
+	sized := append(whileFilling(s.pool), fmt.Sprintf("--loose-innodb-redo-log-capacity=%d", s.redo),
+		fmt.Sprintf("--loose-innodb-ddl-buffer-size=%d", s.sortBuffer), fmt.Sprintf("--loose-innodb-ddl-threads=%d", s.threads),
+		fmt.Sprintf("--innodb-parallel-read-threads=%d", s.threads), fmt.Sprintf("--innodb-write-io-threads=%d", max(s.threads/2, 4)))
+	return append(sized, o.more...)
+}

@@ -1,0 +1,201 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// Cloner copies the files of a server for a physical base.
+type Cloner interface {
+	// Clone returns a copy that holds all rows of the server, or an error. disabledEvents is as in TakeRequest. tell hears how many
+	// bytes are copied, of about how many.
+	Clone(ctx context.Context, disabledEvents []string, tell func(bytes, of int64)) (Clone, error)
+}
+
+// Clone is the data directory of a server that was shut down cleanly and replicates from nobody.
+type Clone struct {
+	About  About
+	Schema Schema
+	Dir    string
+	// Remove removes the directory.
+	Remove func() error
+}
+
+const (
+	// fileChunkBytes is how much of a file one chunk holds. A terabyte then has a catalog of about 30 MB.
+	fileChunkBytes = 8 << 20
+	// mostPackers bounds the memory of a physical base: each takes about five chunks.
+	mostPackers = 3
+)
+
+// Logical says whether the snapshot holds rows, which any server can load and on which an incremental snapshot can build.
+func (m Manifest) Logical() bool { return !m.Physical }
+
+// Path returns the file that an entry of a physical base stands for, relative to the data directory: Database is its directory and
+// Name its name. An entry without a Name is the directory itself.
+func (t TableID) Path() string { return path.Join(t.Database, t.Name) }
+
+// TakePhysical takes a physical base. Of the request it does not use Source, Parent, Changes and Full. As with Take, nothing that it
+// stored belongs to a snapshot if it fails.
+func TakePhysical(ctx context.Context, r TakeRequest, cloner Cloner) (m Manifest, err error) {
+	m = Manifest{Format: FormatPhysical, Physical: true, Product: r.Product, Epoch: r.Epoch, Server: r.Server,
+		Started: time.Now().UTC(), Full: true}
+	m.ID, m.Timeline = NewID(m.Started, r.Epoch), max(r.Timeline, FirstTimeline)
+	tell := func(bytes, of int64) {
+		if r.Progress != nil {
+			r.Progress(Progress{ID: m.ID, Bytes: bytes, Estimate: of, Elapsed: time.Since(m.Started)})
+		}
+	}
+	// The bytes pass twice, from the server to the disk and from there to the store. Each pass counts half.
+	clone, err := cloner.Clone(ctx, r.DisabledEvents, func(bytes, of int64) { tell(min(bytes, of)/2, of) })
+	if err != nil {
+		return m, caused(ctx, err)
+	}
+	defer func() { err = errors.Join(err, clone.Remove()) }()
+	about := clone.About
+	m.UUID, m.Version, m.GTIDs, m.Warnings = about.UUID, about.Version, about.GTIDs, about.Warnings
+	m.Point, m.FullAt = about.At.UTC(), about.At.UTC()
+	if r.Diverged != nil {
+		m.Diverged = r.Diverged(about)
+	}
+	catalog, err := listFiles(clone.Dir)
+	if err != nil {
+		return m, err
+	}
+	for _, file := range catalog.Tables {
+		summary := TableSummary{TableID: file.TableID, Way: wayWhole}
+		for _, c := range file.Chunks {
+			summary.Bytes += c.Raw
+		}
+		m.Tables = append(m.Tables, summary)
+		m.Totals.Bytes += summary.Bytes
+	}
+	m.Totals.Tables = len(m.Tables)
+	var mu sync.Mutex
+	err = packFiles(ctx, r, DataPrefix(m.Product, m.ID), clone.Dir, catalog, func(c Chunk) {
+		mu.Lock()
+		defer mu.Unlock()
+		m.Totals.ReadBytes += c.Raw
+		m.Totals.StoredBytes += c.Bytes
+		tell((m.Totals.Bytes+m.Totals.ReadBytes)/2, m.Totals.Bytes)
+	})
+	if err != nil {
+		return m, caused(ctx, err)
+	}
+	err = finish(ctx, r, nil, &m, clone.Schema, catalog)
+	return m, err
+}
+
+// listFiles returns the catalog of a data directory. Its chunks have their sizes, and no places in a store yet.
+func listFiles(dir string) (c Catalog, err error) {
+	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || name == "." {
+			return err
+		}
+		if entry.IsDir() { // a database without tables is an empty one
+			c.Tables = append(c.Tables, TableData{TableID: TableID{Database: name}})
+			return nil
+		}
+		info, err := entry.Info()
+		if err != nil {
+			return err
+		}
+		if !info.Mode().IsRegular() {
+			return fmt.Errorf("%s in the clone is neither a file nor a directory", name)
+		}
+		file := TableData{TableID: TableID{Database: path.Dir(name), Name: path.Base(name)}}
+		for left := info.Size(); left > 0; left -= fileChunkBytes {
+			file.Chunks = append(file.Chunks, Chunk{Raw: min(left, fileChunkBytes)})
+		}
+		c.Tables = append(c.Tables, file)
+		return nil
+	})
+	return c, err
+}
+
+// FilePiece is a chunk of a physical base, and where it belongs.
+type FilePiece struct {
+	Path  string // see TableID.Path
+	At    int64  // the offset in the file
+	Chunk *Chunk
+}
+
+// FilePieces lists the chunks of a physical base.
+func (c Catalog) FilePieces() (pieces []FilePiece) {
+	for _, file := range c.Tables {
+		at, name := int64(0), file.Path()
+		for i := range file.Chunks {
+			pieces = append(pieces, FilePiece{Path: name, At: at, Chunk: &file.Chunks[i]})
+			at += file.Chunks[i].Raw
+		}
+	}
+	return pieces
+}
+
+// packFiles stores the chunks of the catalog, and notes in it where they are. stored is called by several goroutines.
+func packFiles(ctx context.Context, r TakeRequest, prefix, dir string, catalog Catalog, stored func(Chunk)) error {
+	all := catalog.FilePieces()
+	pieces := make(chan FilePiece, len(all))
+	for _, p := range all {
+		pieces <- p
+	}
+	close(pieces)
+	group, ctx := errgroup.WithContext(ctx)
+	for worker := range min(max(r.Workers, 1), mostPackers) {
+		group.Go(func() (err error) {
+			packer := NewPacker(r.Store, r.Codec, fmt.Sprintf("%sf%d-", prefix, worker))
+			defer packer.Close()
+			var plain []byte
+			for p := range pieces {
+				plain = slices.Grow(plain[:0], int(p.Chunk.Raw))[:p.Chunk.Raw]
+				if err := errors.Join(ctx.Err(), readAt(filepath.Join(dir, p.Path), p.At, plain)); err != nil {
+					return err
+				}
+				if p.Chunk.Ref, err = packer.Add(ctx, plain); err != nil {
+					return err
+				}
+				stored(*p.Chunk)
+			}
+			return packer.Flush(ctx)
+		})
+	}
+	return group.Wait()
+}
+
+func readAt(name string, at int64, into []byte) error {
+	file, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if _, err := io.ReadFull(io.NewSectionReader(file, at, int64(len(into))), into); err != nil {
+		return fmt.Errorf("read %s: %w", name, err)
+	}
+	return nil
+}
+
+// CheckFileBytes says whether plain can be what this chunk of a physical base holds. The error wraps ErrDamaged.
+func (c Chunk) CheckFileBytes(plain []byte) error {
+	if int64(len(plain)) != c.Raw {
+		return fmt.Errorf("%s: %w: it holds %d bytes of the file, not %d", c.Ref, ErrDamaged, len(plain), c.Raw)
+	}
+	return nil
+}
+
+// Series returns the release series of a MySQL version, such as 8.4 of 8.4.6-log. A physical base starts only within its series.
+func Series(version string) string {
+	parts := strings.SplitN(version, ".", 3)
+	return strings.Join(parts[:min(2, len(parts))], ".")
+}

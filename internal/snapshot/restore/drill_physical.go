@@ -1,0 +1,74 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// BaseScratch is the part of a Scratch that a drill of a physical base needs.
+type BaseScratch interface {
+	// Version returns that of the servers, such as 8.4.6.
+	Version(ctx context.Context) (string, error)
+	// StartOn starts a server on the data directory that files writes. schema is that of the physical base.
+	StartOn(ctx context.Context, schema snapshot.Schema, files func(ctx context.Context, dataDir string) error) (DrillServer, error)
+}
+
+// machine describes where the drills run.
+func (d Drills) machine() Machine {
+	return Machine{Processors: runtime.GOMAXPROCS(0), Version: func(ctx context.Context) (string, error) { return d.Scratch.Version(ctx) }}
+}
+
+// metadata reads what the drill must know of its snapshot. Of a physical base that is the schema alone.
+func (d *drill) metadata(ctx context.Context) (p metadata, err error) {
+	if d.Manifest.Logical() {
+		return readMetadata(ctx, d.Store, d.Codec, d.Manifest)
+	}
+	p.job.Schema, err = snapshot.LoadSchema(ctx, d.Store, d.Codec, d.Manifest)
+	return p, err
+}
+
+// start starts the drill's server: an empty one, or one on the files of a physical base.
+func (d *drill) start(ctx context.Context, schema snapshot.Schema) (DrillServer, error) {
+	if d.Manifest.Logical() {
+		return d.Scratch.Start(ctx, schema.Settings)
+	}
+	d.report.Tables, d.report.Bytes = len(schema.Tables), d.Manifest.Totals.Bytes
+	return d.Scratch.StartOn(ctx, schema, func(ctx context.Context, dataDir string) error {
+		began := time.Now()
+		err := unpack(ctx, LoadRequest{Store: d.Store, Codec: d.Codec, Manifest: d.Manifest, Workers: d.Workers, Progress: d.Progress}, dataDir)
+		d.report.BytesPerSecond = float64(d.report.Bytes) / time.Since(began).Seconds()
+		return err
+	})
+}
+
+// readRows reads every row of a server on a physical base, which makes InnoDB check their pages. A base has no sums of rows to
+// compare them with: its files were compared as they were unpacked.
+func (d *drill) readRows(ctx context.Context, point snapshot.Point, schema snapshot.Schema, workers int) error {
+	var next, rows atomic.Int64
+	group, ctx := errgroup.WithContext(ctx)
+	for worker := range workers {
+		group.Go(func() error {
+			for i := next.Add(1) - 1; i < int64(len(schema.Tables)); i = next.Add(1) - 1 {
+				t := schema.Tables[i]
+				ranges, err := point.Ranges(ctx, t, 1)
+				for ; err == nil && len(ranges) > 0; ranges = ranges[1:] {
+					err = point.Read(ctx, worker, t, ranges[0], func([]byte) error { rows.Add(1); return nil })
+				}
+				if err != nil {
+					return fmt.Errorf("table %s: %w", t.ID(), err)
+				}
+			}
+			return nil
+		})
+	}
+	err := group.Wait()
+	d.report.Rows = rows.Load()
+	return err
+}

@@ -1,0 +1,112 @@
+package restore
+
+import (
+	"sync"
+	"time"
+)
+
+// The speeds behind an estimate are rounded figures of "make bench-snapshot". Only their ratios decide between two ways.
+const (
+	// rowBytesPerSecond and fileBytesPerSecond are of one processor. More than mostProcessors wait for the disk.
+	rowBytesPerSecond  = 15e6
+	fileBytesPerSecond = 150e6
+	mostProcessors     = 8
+	// A logical restore creates each table, and initializes its server. A physical one writes each file, and starts its server.
+	secondsPerTable, secondsToInitialize = 0.016, 8
+	secondsPerFile, secondsToStart       = 0.001, 4
+	// A replay is bound by its commits or by its rows.
+	transactionsPerSecond = 3000
+	logBytesPerSecond     = 10e6
+)
+
+// estimate returns about how long the snapshot takes to restore into a new server, and the binary log after it.
+func (c Choice) estimate(processors int) (load, replay time.Duration) {
+	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+	bytes, entries := float64(c.Manifest.Totals.Bytes)/float64(min(max(processors, 1), mostProcessors)), float64(c.Manifest.Totals.Tables)
+	load = seconds(secondsToInitialize + entries*secondsPerTable + bytes/rowBytesPerSecond)
+	if c.Manifest.Physical {
+		load = seconds(secondsToStart + entries*secondsPerFile + bytes/fileBytesPerSecond)
+	}
+	if h := c.History; h != nil {
+		replay = seconds(float64(h.GTIDs.Count())/transactionsPerSecond + float64(h.Bytes)/logBytesPerSecond)
+	}
+	return load, replay
+}
+
+// The phases that only the restore of a new server has.
+const (
+	PhaseUnpack   = "unpack"
+	PhaseStartNew = "start"
+	PhaseStop     = "stop"
+)
+
+// Meter passes the progress of a restore on to tell: at each new phase and once a second, also while a phase reports nothing.
+// Left is then the time left of the whole restore. Call stop at the end; tell is not called afterwards.
+func (c Choice) Meter(processors int, tell func(Progress)) (report func(Progress), stop func()) {
+	var m meter
+	m.load, m.replay = c.estimate(processors)
+	m.began = time.Now()
+	var mu sync.Mutex
+	var ticking sync.WaitGroup
+	stopped := make(chan struct{})
+	ticking.Go(func() {
+		for {
+			select {
+			case <-stopped:
+				return
+			case <-time.After(time.Second):
+			}
+			mu.Lock()
+			if m.last.Phase != "" {
+				tell(m.at(time.Now()))
+			}
+			mu.Unlock()
+		}
+	})
+	report = func(p Progress) {
+		mu.Lock()
+		defer mu.Unlock()
+		if now := time.Now(); m.note(p, now) {
+			tell(m.at(now))
+		}
+	}
+	return report, func() { close(stopped); ticking.Wait() }
+}
+
+// meter works out the time left from the estimate, until a phase knows its own rate.
+type meter struct {
+	load, replay time.Duration // the estimate
+	began        time.Time     // of the load, and then of the replay
+	last         Progress
+	// ends is when the load or the replay will end at the rate that was last reported; zero before that.
+	ends time.Time
+}
+
+// note takes a report, and says whether a phase begins with it.
+func (m *meter) note(p Progress, now time.Time) (begins bool) {
+	begins, m.last = p.Phase != m.last.Phase, p
+	if begins && p.Phase == PhaseReplay {
+		m.began, m.ends = now, time.Time{}
+	}
+	if p.Left > 0 {
+		m.ends = now.Add(p.Left)
+	}
+	return begins
+}
+
+func (m *meter) at(now time.Time) Progress {
+	p, takes, later := m.last, m.load, m.replay
+	switch p.Phase {
+	case PhaseReplay:
+		takes, later = m.replay, 0
+	case PhaseStop:
+		p.Left = 0 // nothing is known of how long mysqld flushes
+		return p
+	}
+	ends := m.ends
+	if ends.IsZero() {
+		ends = m.began.Add(takes)
+	}
+	p.Left = (max(ends.Sub(now), 0) + later).Round(time.Second)
+	return p
+}

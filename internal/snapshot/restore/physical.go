@@ -1,0 +1,46 @@
+package restore
+
+import (
+	"context"
+)
+
+// Work returns about how many bytes a restore writes through its server: rows and binary log, but not the files of a physical base.
+func (c Choice) Work() int64 {
+	work := int64(1)
+	if c.Manifest.Logical() {
+		work += c.Manifest.Totals.Bytes
+	}
+	if c.History != nil {
+		// The stored log is compressed, and a row that it changes needs its whole page in memory.
+		const pageBytes = 16 << 10
+		work += 4*c.History.Bytes + min(c.History.GTIDs.Count()*pageBytes, c.Manifest.Totals.Bytes)
+	}
+	return work
+}
+
+// Tell reports that a phase begins.
+func (o Options) Tell(phase string) {
+	if o.Progress != nil {
+		o.Progress(Progress{Phase: phase})
+	}
+}
+
+// AfterUnpack finishes the restore of a physical base on the server that runs on its files: it replays the binary log.
+func (c Choice) AfterUnpack(ctx context.Context, server Server, o Options, result *Result) error {
+	result.GTIDs = c.Manifest.GTIDs.String()
+	if c.History == nil {
+		notes, err := server.DisabledEvents(ctx)
+		result.Report.Notes = append(result.Report.Notes, notes...)
+		return err
+	}
+	if err := c.replay(ctx, server, unpacked{}, o, result); err != nil {
+		return &ReplayError{err}
+	}
+	return nil
+}
+
+// unpacked is the target of a physical base. Its server keeps no record of the restore, so there is nothing to forget.
+type unpacked struct{ Target }
+
+// Forget implements ResumableTarget.
+func (unpacked) Forget(context.Context) error { return nil }

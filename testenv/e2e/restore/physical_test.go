@@ -1,0 +1,127 @@
+package restore
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/dump"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
+)
+
+var damagedBase = flag.Bool("damaged-base", false, "also drill a physical base, and restore past one that is damaged")
+
+// TestAPhysicalBase takes a base of a replica that applies rows and definitions meanwhile, and restores it with the log after it.
+func TestAPhysicalBase(t *testing.T) {
+	e2e.SkipIfShort(t)
+	ctx, dir := t.Context(), t.TempDir()
+	chain, err := testenv.NewChain(ctx, testenv.Options{Relaxed: true,
+		Servers: []testenv.ServerSpec{{Name: "db1", Seat: testenv.Master}, {Name: "db4", Seat: testenv.Dump, Source: "db1"}}})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, chain.Close()) })
+	master, replica := chain.Servers[0], chain.Servers[1]
+	do := func(statements ...string) (executed string) {
+		for _, statement := range statements {
+			require.NoError(t, master.Exec(ctx, statement), statement)
+		}
+		executed = e2e.Executed(t, master).String()
+		require.NoError(t, replica.AwaitApplied(ctx, executed))
+		return executed
+	}
+	do(dump.Grants(mysql.Account{User: "copier", Password: "secret"})...)
+	do("CREATE TABLE shop.t (id INT PRIMARY KEY)", "CREATE TABLE shop.old (id INT PRIMARY KEY) ENGINE = MyISAM")
+	config, bases := filepath.Join(dir, "dump.yaml"), filepath.Join(dir, "bases")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "password"), []byte("secret"), 0o600))
+	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, "product: shop\nserver: {name: db4, addr: %q}\nevery: 24h\nship: {every: 1s}\n"+
+		"mysql: {user: copier, password: {file: password}}\nstores: [{name: disk, url: \"file://%s/store\"}]\nbase: {dir: bases}\n"+
+		"drill: {mysqld: %q, dir: drills}\n", replica.Addr(), dir, chain.Install.Mysqld), 0o600))
+	backup := func(args ...string) (int, string, string) {
+		return e2e.Run(t, append(append([]string{"backup"}, args...), "-c", config)...)
+	}
+
+	code, _, errs := backup("run", "--once", "--base")
+	require.Equal(t, e2e.ExitFailed, code, errs)
+	assert.Contains(t, errs, "shop.old (MyISAM)", "a base would lack its rows")
+	do("DROP TABLE shop.old")
+	code, _, errs = backup("run", "--once")
+	require.Zero(t, code, errs)
+
+	taken, rows := make(chan string, 1), 0
+	go func() {
+		code, _, errs := backup("run", "--once", "--base")
+		taken <- fmt.Sprint(code, " ", errs)
+	}()
+	for pace := time.Tick(100 * time.Millisecond); len(taken) == 0; <-pace {
+		rows++
+		do(fmt.Sprintf("INSERT INTO shop.t VALUES (%d)", rows), "DROP TABLE IF EXISTS shop.churn", "CREATE TABLE shop.churn (id INT PRIMARY KEY)")
+	}
+	require.Equal(t, "0 ", (<-taken)[:2])
+	assert.Empty(t, e2e.Must(os.ReadDir(bases)), "nothing is left on the disk")
+	executed := do("INSERT INTO shop.t VALUES (0)")
+
+	stop := start(t, e2e.Program(t), "backup", "run", "-c", config)
+	require.Eventually(t, func() bool {
+		found, _ := filepath.Glob(filepath.Join(dir, "store/copies/shop/shipped/caught-up*")) // the pattern is valid
+		return len(found) > 0
+	}, time.Minute, 50*time.Millisecond)
+	stop()
+
+	var said struct{ Snapshot, Method, Why, GTIDs string }
+	restoreNew := func(name string) (errs string) {
+		code, out, errs := backup("restore", "shop", "--new", filepath.Join(dir, name), "-o", "json")
+		require.Zero(t, code, errs)
+		require.NoError(t, json.Unmarshal([]byte(out), &said))
+		assert.Equal(t, executed, said.GTIDs)
+		return errs
+	}
+	assert.Regexp(t, `unpack.* left`, restoreNew("new"), "progress without a terminal")
+	require.Equal(t, "physical", said.Method, said.Why)
+
+	socket := filepath.Join(dir, "s")
+	stop = start(t, chain.Install.Mysqld, "--defaults-file="+filepath.Join(dir, "new", "my.cnf"),
+		"--socket="+socket, "--skip-replica-start=OFF")
+	db := e2e.Must(sql.Open("mysql", "root@unix("+socket+")/"))
+	defer db.Close()
+	require.Eventually(t, func() bool { return db.PingContext(ctx) == nil }, time.Minute, 50*time.Millisecond)
+	var has string
+	require.NoError(t, db.QueryRowContext(ctx, `SELECT CONCAT_WS(' ', (SELECT COUNT(*) FROM shop.t), @@gtid_executed, @@super_read_only,
+ (SELECT COUNT(*) FROM performance_schema.replication_connection_configuration), (SELECT COUNT(*) FROM mysql.user WHERE User LIKE '%restore'))`).
+		Scan(&has))
+	assert.Equal(t, fmt.Sprintf("%d %s 1 0 0", rows+1, executed), has, "rows, GTIDs, read-only, no link, no account of the restore")
+	stop()
+
+	if !*damagedBase {
+		return
+	}
+	base := said.Snapshot
+	code, out, errs := backup("drill", "shop")
+	require.Zero(t, code, "%s%s", out, errs)
+	assert.Contains(t, out, base)
+	require.NoError(t, os.Truncate(e2e.Must(filepath.Glob(filepath.Join(dir, "store/copies/shop/data", base, "f*")))[0], 100))
+	code, _, errs = backup("restore", "shop", "--new", filepath.Join(dir, "other"), "--method", "physical")
+	require.Equal(t, e2e.ExitFailed, code, errs)
+	assert.Contains(t, restoreNew("other"), "warning: physical base "+base)
+	assert.Equal(t, "logical", said.Method)
+}
+
+// start runs a program until stop is called or the test ends.
+func start(t *testing.T, program string, args ...string) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cmd := exec.CommandContext(ctx, program, args...)
+	require.NoError(t, cmd.Start())
+	stop = func() { cancel(); _ = cmd.Wait() }
+	t.Cleanup(stop)
+	return stop
+}
