@@ -22,7 +22,7 @@ func replayText(p restore.Progress) string {
 
 // stoppedHint says how to go on after the server refused a transaction. where is the server or its directory.
 func stoppedHint(e *changes.StoppedError, where string) string {
-	before := "the same command with --before " + e.GTID + " finishes the restore without that transaction and all later ones"
+	before := "the same command with --before " + e.GTID + " as its only end finishes the restore without that transaction and all later ones"
 	switch {
 	case e.Passing():
 		return "give the server what it lacks, then run the same command again to continue. Or " + before
