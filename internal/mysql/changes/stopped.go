@@ -119,7 +119,8 @@ func shown(statement string) string {
 
 // aroundReason is what the server's message has around its reason: the worker and the place in a file that does not
 // exist, and the whole statement.
-var aroundReason = regexp.MustCompile(`(?s)^Worker \d+ failed executing transaction .*?end_log_pos \d+; |\. Query: '.*|; the event's \w+ log .*`)
+var aroundReason = regexp.MustCompile(
+	`(?s)^Worker \d+ failed executing transaction .*?end_log_pos \d+; |\. Query: '.*|; the event's \w+ log .*`)
 
 func stoppedAt(t logged, number int, message string) *StoppedError {
 	message = aroundReason.ReplaceAllString(message, "")
