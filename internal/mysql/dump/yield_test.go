@@ -40,7 +40,8 @@ func filled(table, engine string, bytes int) []string {
 		columns = "id INT NOT NULL, v VARCHAR(100) NOT NULL"
 	}
 	return []string{fmt.Sprintf("CREATE TABLE busy.%s (%s) ENGINE=%s", table, columns, engine), fmt.Sprintf("INSERT INTO busy.%s "+
-		"WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 30) SELECT i, REPEAT('%c', %d) FROM n", table, table[0], bytes)}
+		"WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 30) SELECT i, REPEAT('%c', %d) FROM n",
+		table, table[0], bytes)}
 }
 
 // TestTheApplierGoesOnWhileAPointIsOpen, and the point has the rows of its time.
