@@ -116,6 +116,9 @@ func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags)
 	case err != nil && !r.part.Empty():
 		return done, explainPartError(ctx, err, product, r)
 	case err != nil:
+		if _, inReplay := errors.AsType[*restore.ReplayError](err); inReplay && r.output == asTable {
+			c.printNotes(done.Report.Notes) // the try that goes on from here does not know them
+		}
 		return done, explainRestoreError(ctx, err, r, done)
 	}
 	done.Ms = time.Since(began).Milliseconds()

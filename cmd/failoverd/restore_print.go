@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
@@ -60,12 +61,7 @@ func (c *cli) printRestored(done restoreOutput, h *binlog.History, r restoreFlag
 		t.row(plain(p.Name), plain(console.Took(int64(p.Seconds*1000))))
 	}
 	c.printTable(t)
-	for _, n := range done.Report.Notes {
-		c.say("  note: ", n.Text)
-		if n.SQL != "" { // not wrapped, for it is to be copied
-			c.printf("        %s;\n", n.SQL)
-		}
-	}
+	c.printNotes(done.Report.Notes)
 	c.printf("%s in %s: %s", c.paint(console.Good, "restored"), console.Took(done.Ms), several(done.Report.Tables, "table"))
 	if done.Method != restore.Physical { // nobody has counted the rows in its files
 		c.printf(", %s rows", groupText(done.Report.Rows))
@@ -90,4 +86,14 @@ func (c *cli) printRestored(done restoreOutput, h *binlog.History, r restoreFlag
 			r.into)
 	}
 	return nil
+}
+
+// printNotes prints each note with its SQL.
+func (c *cli) printNotes(notes []snapshot.Note) {
+	for _, n := range notes {
+		c.say("  note: ", n.Text)
+		if n.SQL != "" { // not wrapped, for it is to be copied
+			c.printf("        %s;\n", n.SQL)
+		}
+	}
 }

@@ -167,7 +167,8 @@ func replay(t *testing.T, source, target *testenv.Server, store object.Store, co
 	shipping, shipped := context.WithCancel(ctx)
 	err = binlog.Ship(shipping, binlog.ShipRequest{Log: changes.NewReader(mysql.Config{Addr: source.Addr(), Account: loader}),
 		Store: store, Codec: codec, Product: m.Product,
-		Epoch: func() uint64 { return 1 }, Starts: []topology.GTIDSet{m.GTIDs}, Every: 100 * time.Millisecond, Bytes: 1 << 20, Report: func(now binlog.Shipped) {
+		Epoch: func() uint64 { return 1 }, Starts: []topology.GTIDSet{m.GTIDs}, Every: 100 * time.Millisecond, Bytes: 1 << 20,
+		Report: func(now binlog.Shipped) {
 			if now.GTIDs.Contains(want) && !now.Until.IsZero() {
 				shipped()
 			}
