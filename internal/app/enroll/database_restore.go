@@ -104,6 +104,9 @@ func (d *database) restore(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := d.mysql.Close(ctx); err != nil { // a killed restore may have left it open, and would take it for a server in use
+		return err
+	}
 	addr := net.JoinHostPort(d.localAddress(), d.facts.Variables["port"])
 	if err := d.backup.Restore(ctx, addr, local.Restorer, restorerPassword); err != nil {
 		return err

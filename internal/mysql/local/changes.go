@@ -72,6 +72,11 @@ func (s Server) StartReadOnly(ctx context.Context) error {
 // Open makes the server writable.
 func (s Server) Open(ctx context.Context) error { return s.exec(ctx, "SET GLOBAL read_only = OFF") }
 
+// Close makes the server read-only, for root too.
+func (s Server) Close(ctx context.Context) error {
+	return s.exec(ctx, "SET GLOBAL super_read_only = ON")
+}
+
 // gtidModes are the values of gtid_mode in the order in which a running server must pass them.
 var gtidModes = []string{"OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON"}
 
