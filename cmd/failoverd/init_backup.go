@@ -50,7 +50,7 @@ func (b *firstBackup) addTo(in *enroll.Installation) error {
 		return usagef("--from-backup needs --product, the name under which the backups were made")
 	}
 	b.product, b.from.stores = in.Product, []string{cmp.Or(b.store, in.Store)}
-	b.output, b.workers, b.member = asTable, config.DefaultLoaders, true
+	b.output, b.workers = asTable, config.DefaultLoaders
 	if err := b.parse(); err != nil {
 		return usageError(err)
 	}
@@ -107,7 +107,7 @@ func (b *firstBackup) checkSilent(ctx context.Context, repository *snapshot.Repo
 
 // Restore fills the server.
 func (b *firstBackup) Restore(ctx context.Context, addr, user, passwordFile string) error {
-	b.into, b.user, b.password = addr, user, passwordFile
+	b.into, b.user, b.password, b.member = addr, user, passwordFile, true
 	_, err := b.restoreBackup(ctx, b.product, b.restoreFlags)
 	return err
 }
