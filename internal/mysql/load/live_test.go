@@ -45,6 +45,7 @@ func shopInUse(t *testing.T) undoing {
 		"INSERT INTO a.customer VALUES (1)", "INSERT INTO a.orders VALUES (1, 1, 10, NULL)", "INSERT INTO a.item VALUES (1, 1)",
 		"CREATE TRIGGER a.second AFTER INSERT ON a.orders FOR EACH ROW INSERT INTO a.audit VALUES ('second')",
 		"CREATE TRIGGER a.first AFTER INSERT ON a.orders FOR EACH ROW PRECEDES second INSERT INTO a.audit VALUES ('first')",
+		"ANALYZE TABLE a.orders UPDATE HISTOGRAM ON total",
 		"CREATE VIEW a.totals AS SELECT SUM(total) AS sum FROM a.orders", "CREATE PROCEDURE a.wipe() DELETE FROM a.audit",
 		"CREATE EVENT a.nightly ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO CALL a.wipe()")
 	codec, err := snapshot.NewCodec()
@@ -96,6 +97,8 @@ func (u undoing) assertWhole(t *testing.T, nextID string) {
 	assert.Equal(t, []string{"first on orders 1", "fk_customer: orders > a.customer NO ACTION", "item_ibfk_1: item > a.orders CASCADE",
 		"orders_ibfk_1: orders > a.orders NO ACTION", "second on orders 2"}, u.ties(t, "a"))
 	assert.Equal(t, []string{"10"}, words(t, u.Server, "SELECT sum FROM a.totals"))
+	assert.Equal(t, []string{"total"}, words(t, u.Server, "SELECT COLUMN_NAME FROM information_schema.COLUMN_STATISTICS "+
+		"WHERE SCHEMA_NAME = 'a' AND TABLE_NAME = 'orders'"))
 	assert.Empty(t, words(t, u.Server, "SELECT what FROM a.audit"), "no trigger has fired for a restored row")
 	do(t, u.Server, "INSERT INTO a.orders (c, total) VALUES (1, 20)",
 		"INSERT /*+ SET_VAR(foreign_key_checks = ON) */ INTO a.item SELECT 2, MAX(id) FROM a.orders")
