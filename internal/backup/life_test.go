@@ -118,7 +118,8 @@ func (l *life) failover(lost int) {
 	}
 	l.master, l.other = l.other, l.master
 	l.chain.Epoch++
-	l.chain.Cuts = append(l.chain.Cuts, snapshot.Cut{Epoch: l.chain.Epoch, From: l.other, UUID: l.master, GTIDs: setOf(l.history), At: l.tick()})
+	l.chain.Cuts = append(l.chain.Cuts, snapshot.Cut{Epoch: l.chain.Epoch, From: l.other, UUID: l.master,
+		GTIDs: setOf(l.history), At: l.tick()})
 	if lost == 0 {
 		return
 	}

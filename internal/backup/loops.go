@@ -43,8 +43,9 @@ func (s *Service) due(now time.Time) (begin bool, why string, order uint64) {
 			s.config.Logger.Warn("a snapshot is needed at once", "why", why)
 		}
 	}
-	t := Timing{Needed: s.needed, Product: s.config.Product, Every: s.config.Every, Now: now, Failures: s.failures, Failed: s.failedAt, Ordered: order != 0,
-		Wait: wait, Acks: s.orders.Acks && now.Sub(s.heard) < waitRequestTimeout}
+	t := Timing{Needed: s.needed, Product: s.config.Product, Every: s.config.Every, Now: now, Failures: s.failures, Failed: s.failedAt,
+		Ordered: order != 0,
+		Wait:    wait, Acks: s.orders.Acks && now.Sub(s.heard) < waitRequestTimeout}
 	if s.survey.Newest != nil {
 		t.Newest = s.survey.Newest.Started
 	}

@@ -95,7 +95,8 @@ func (c *Runner) enter(ctx context.Context, p snapshot.NamedStore, placed binlog
 
 // diverged returns what a point holds and its chain has lost. The leader knows which GTIDs were filled with empty transactions;
 // while it does not answer, the good snapshots of this epoch vouch for what they hold.
-func diverged(t snapshot.Timeline, epoch uint64, point snapshot.About, empty topology.GTIDSet, before []snapshot.Manifest) topology.GTIDSet {
+func diverged(t snapshot.Timeline, epoch uint64, point snapshot.About, empty topology.GTIDSet,
+	before []snapshot.Manifest) topology.GTIDSet {
 	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: epoch, At: point.At, UUID: point.UUID}, point.GTIDs).Minus(empty)
 	for _, m := range before {
 		if m.Timeline == t.Number && m.Epoch == epoch && m.Diverged.Empty() {

@@ -177,7 +177,8 @@ func GetHeader(ctx context.Context, store object.Store, codec *snapshot.Codec, p
 	return s, err
 }
 
-func getSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, id SegmentID, events bool) (Segment, error) {
+func getSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, id SegmentID,
+	events bool) (Segment, error) {
 	var s Segment
 	stored, err := store.Get(ctx, id.Key(product))
 	if err == nil {
