@@ -106,6 +106,8 @@ func (c *cli) printTimelines(timelines snapshot.Timelines, held []snapshot.Store
 // timelineText names a timeline, its parent and its fork.
 func timelineText(t snapshot.Timeline) string {
 	switch {
+	case t.Doubt != "":
+		return fmt.Sprintf("timeline %d, which began at %s and may lack rows after %s", t.Number, at(t.Began), t.Fork)
 	case t.Began.IsZero():
 		return fmt.Sprintf("timeline %d", t.Number)
 	case t.Parent == 0:

@@ -28,6 +28,8 @@ type Base struct {
 // reach the end of the log, gap says why. base is nil for a store without a snapshot of this history.
 func recoveryPoint(base *Base, log Shipped) (at time.Time, gap string) {
 	switch {
+	case log.Timeline.Doubt != "":
+		return log.Timeline.Trusted, "later backups may lack rows, for the dump slave's data is doubted: " + log.Timeline.Doubt
 	case base == nil:
 		return time.Time{}, log.Run.Gap
 	case base.Damage != "":

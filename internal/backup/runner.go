@@ -92,7 +92,7 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 	if err != nil {
 		return snapshot.Manifest{}, err
 	}
-	manifests = slices.DeleteFunc(manifests, func(m snapshot.Manifest) bool { return !line.Holds(m) })
+	manifests = slices.DeleteFunc(manifests, func(m snapshot.Manifest) bool { return m.Timeline != line.Last().Number })
 	r := snapshot.TakeRequest{Source: c.Source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
 		Timeline: line.Last().Number, Epoch: placed.Epoch, Server: c.Server, Workers: c.Workers,
 		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.wholeParent(ctx, p, c.parentIn(manifests)), Changes: c.Changes, Full: t.Full,

@@ -270,11 +270,10 @@ func (s *Service) exchange(ctx context.Context, instance string) error {
 		if orders.Epoch < s.orders.Epoch { // the next report asks for their cuts
 			s.cuts = nil
 		}
-		s.refused, s.orders, s.heard = "", orders, time.Now()
-		if len(orders.Cuts) > 0 { // until they are stored, a restore knows nothing of them
-			s.cuts = snapshot.MergeCuts(s.cuts, orders.Cuts)
+		if len(orders.Cuts) > 0 || orders.Doubt != s.orders.Doubt { // until that is stored, a restore knows nothing of it
 			s.wake()
 		}
+		s.refused, s.orders, s.heard, s.cuts = "", orders, time.Now(), snapshot.MergeCuts(s.cuts, orders.Cuts)
 	}
 	if why := s.yieldLocked(s.taking); why != "" && s.cancel != nil {
 		s.cancel(yielded{why})
@@ -328,7 +327,8 @@ func (s *Service) waitLocked() string {
 func (s *Service) chain() binlog.Chain {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return binlog.Chain{Watched: s.config.Leader != nil, Epoch: s.orders.Epoch, Cuts: s.cuts, Wait: s.waitLocked()}
+	return binlog.Chain{Watched: s.config.Leader != nil, Epoch: s.orders.Epoch, Cuts: s.cuts, Wait: s.waitLocked(),
+		Doubt: s.orders.Doubt, DoubtSince: s.heard.Add(-time.Duration(s.orders.DoubtMs) * time.Millisecond)}
 }
 
 // Report returns the present status of the service.

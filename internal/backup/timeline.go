@@ -34,7 +34,7 @@ func (c *Runner) place(ctx context.Context, chain binlog.Chain, again bool) (bin
 	c.placing.turn.Lock()
 	defer c.placing.turn.Unlock()
 	placed, err := binlog.Place(ctx, c.Repository, c.Log, chain, time.Now())
-	if err != nil {
+	if placed.Timelines == nil {
 		return placed, err
 	}
 	t := placed.Timelines.Current()
@@ -50,7 +50,7 @@ func (c *Runner) place(ctx context.Context, chain binlog.Chain, again bool) (bin
 		clear(c.placing.shippers)
 	}
 	c.placing.last = placed
-	return placed, nil
+	return placed, err
 }
 
 // provingTimeout bounds the look for timelines that another process has begun: a store that hangs must not hold up the others.
@@ -61,7 +61,7 @@ func (c *Runner) proved(ctx context.Context, chain binlog.Chain) (binlog.Placeme
 	c.placing.mu.Lock()
 	placed, shipping := c.placing.last, len(c.placing.shippers) > 0
 	c.placing.mu.Unlock()
-	if !shipping || chain.Contradicts(placed.Timelines.Current(), placed.Epoch) {
+	if !shipping || chain.DoubtChanged(placed.Timelines.Current()) || chain.Contradicts(placed.Timelines.Current(), placed.Epoch) {
 		return placed, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, provingTimeout)
@@ -75,11 +75,11 @@ func (c *Runner) proved(ctx context.Context, chain binlog.Chain) (binlog.Placeme
 // timelines returns what every store should know of timelines and promotions.
 func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Timelines, error) {
 	stored, err := c.Repository.Timelines(ctx)
-	if err != nil || len(chain.Noted(stored).Current().Cuts) == len(stored.Current().Cuts) {
+	if err != nil || len(chain.Noted(stored).Current().Cuts) == len(stored.Current().Cuts) && !chain.DoubtChanged(stored.Current()) {
 		return stored, err
 	}
 	// A promotion must not be written into the timeline of another chain.
-	if placed, err := c.place(ctx, chain, false); len(placed.Timelines) > 0 || err == nil {
+	if placed, _ := c.place(ctx, chain, false); placed.Timelines != nil { // shippers and snapshots report the error
 		return placed.Timelines, nil
 	}
 	return stored, nil
@@ -137,7 +137,7 @@ func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain 
 	r := binlog.ShipRequest{Log: c.Log, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product, Lineage: line,
 		Epoch: func() uint64 { return max(placed.Epoch, chain().Epoch) }, Every: c.ShipEvery, Bytes: c.ShipBytes,
 		Report: func(s binlog.Shipped) {
-			if !c.noteShipper(p.Name, line.Last(), stop) {
+			if !c.noteShipper(p.Name, line.Last(), stop) || chain().DoubtChanged(line.Last()) {
 				stop(errNewTimeline)
 				return
 			}

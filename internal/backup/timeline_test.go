@@ -120,6 +120,47 @@ func TestWhatANewChainLostBeforeItsFirstBackupIsNotRestored(t *testing.T) {
 	assert.ErrorContains(t, l.refusal(restore.Wanted{ToGTIDs: setOf(l.history).Union(lost.gtid)}), "does not hold")
 }
 
+func TestWhatADoubtedServerLoggedIsRestoredOnlyOnRequest(t *testing.T) {
+	for _, rebuilt := range []bool{true, false} {
+		l := lived(t)
+		good := slices.Clone(l.history)
+		l.now = l.now.Add(time.Minute)
+		filtered := func() {
+			l.write(2)
+			for i := len(good); i < len(l.held); i++ {
+				l.held[i].events = 3
+			}
+			l.ship()
+		}
+		filtered() // before the watchers notice
+		l.chain.Doubt, l.chain.DoubtSince = "it has a filter", l.now
+		filtered()
+		point, gap := recoveryPoint(&Base{}, l.ship())
+		assert.Equal(t, good[len(good)-1].at, point)
+		assert.Contains(t, gap, "it has a filter")
+		var ambiguous *restore.AmbiguousError
+		require.ErrorAs(t, l.refusal(restore.Wanted{}), &ambiguous)
+		assert.Equal(t, setOf(good[1:]), l.requireRestored(restore.Wanted{Timeline: ambiguous.Other}, good).History.GTIDs)
+		assert.Equal(t, setOf(l.held[1:]), l.requireRestored(restore.Wanted{Timeline: ambiguous.Current}, good).History.GTIDs)
+		l.requireRestored(restore.Wanted{ToTime: good[5].at}, good[:6])
+
+		during := l.history[len(good)+2].at
+		if l.chain.Doubt, l.held = "", slices.Clone(l.history); rebuilt {
+			l.rebuild()
+		}
+		l.ship()
+		assert.ErrorContains(t, l.refusal(restore.Wanted{}), "may have left rows out")
+		l.settle()
+		l.write(2)
+		l.ship()
+		l.requireRestored(restore.Wanted{}, l.history)
+		for _, timeline := range []uint64{0, 1} {
+			assert.ErrorIs(t, l.refusal(restore.Wanted{ToTime: during, Timeline: timeline}), binlog.ErrHistory)
+			assert.ErrorIs(t, l.refusal(restore.Wanted{ToTime: l.history[len(good)].at, Timeline: timeline}), binlog.ErrHistory)
+		}
+	}
+}
+
 func TestARestoreDoesNotPassOverAGap(t *testing.T) {
 	l := lived(t)
 	whole := l.history

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -34,6 +35,7 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 	}
 	orders := instructionsFor(*p, server, ordered)
 	orders.Refill = s.restoreRequest(ctx, p)
+	orders.Doubt, orders.DoubtMs = s.doubtAbout(ctx, product, server)
 	for _, cut := range p.Cuts {
 		if last := p.Chain.Last; last != nil && last.Epoch == cut.Epoch {
 			old, _ := p.Chain.Server(last.From)
@@ -44,6 +46,24 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 		}
 	}
 	return orders, nil
+}
+
+// doubtAbout says why the backups of a server may lack rows, and for how many milliseconds that is known.
+func (s *Service) doubtAbout(ctx context.Context, product string, server topology.Server) (why string, ms int64) {
+	switch doubt := server.Suspect; {
+	case doubt != nil && !doubt.Since.IsZero():
+		return cmp.Or(doubt.Why, "its data is doubted"), max(0, s.clock.Now().Sub(doubt.Since).Milliseconds())
+	case doubt != nil:
+		return cmp.Or(doubt.Why, "its data is doubted"), 0
+	case !server.Barred.Has(topology.AsSource): // as a rule, so most reports skip the call of Live
+		return "", 0
+	}
+	if live, err := s.watcher.Live(ctx, product, false); err == nil {
+		if unmet := live.Case.Digest().Skipping(server.Name); unmet != nil {
+			return unmet.String(), 0
+		}
+	}
+	return "", 0
 }
 
 // instructionsFor returns the instructions for server's dump service. ordered is the number of the pending snapshot request, or 0 if none.

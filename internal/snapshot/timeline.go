@@ -30,6 +30,14 @@ type Timeline struct {
 	// Epoch is the chain's at that time, or 0 if no watcher answered. UUID is that of the server that was backed up.
 	Epoch uint64 `json:"epoch,omitempty"`
 	UUID  string `json:"uuid,omitempty"`
+	// Doubt says why the server that it is taken from may lack rows. Such a timeline begins where the server was last trusted,
+	// at the time Trusted, and no other timeline inherits anything beyond that.
+	Doubt   string    `json:"doubt,omitempty"`
+	Trusted time.Time `json:"trusted,omitzero"`
+	// Skips are the transactions that are not to be taken from the server's log, because they were logged in doubt.
+	Skips topology.GTIDSet `json:"skips,omitzero"`
+	// ends is the fork of a child in doubt, if there is one.
+	ends *topology.GTIDSet
 	// Cuts are the promotions within it, by epoch. Each is an object of its own.
 	Cuts []Cut `json:"-"`
 }
@@ -58,12 +66,17 @@ var ErrNoTimeline = errors.New("no such timeline")
 // Lineage returns a timeline with its ancestors. Number 0 means the current one.
 func (ts Timelines) Lineage(number uint64) (Lineage, error) {
 	var line Lineage
-	for next := cmp.Or(number, ts.Current().Number); next != 0; {
-		at := ts.index(next)
+	for next, earlier := cmp.Or(number, ts.Current().Number), ts; next != 0; {
+		at := earlier.index(next)
 		if at < 0 {
 			return nil, fmt.Errorf("%w: %d", ErrNoTimeline, next)
 		}
-		line, next, ts = slices.Insert(line, 0, ts[at]), ts[at].Parent, ts[:at] // a parent began earlier
+		line, next, earlier = slices.Insert(line, 0, ts[at]), ts[at].Parent, ts[:at]
+	}
+	for _, child := range ts {
+		if last := &line[len(line)-1]; child.Doubt != "" && child.Parent == last.Number && last.Doubt == "" {
+			last.ends = &child.Fork
+		}
 	}
 	return line, nil
 }
@@ -92,6 +105,9 @@ func (l Lineage) Last() Timeline { return l[len(l)-1] }
 func (l Lineage) Inherited(at int, set topology.GTIDSet) topology.GTIDSet {
 	for _, child := range l[at+1:] {
 		set = set.Common(child.Fork)
+	}
+	if ends := l.Last().ends; ends != nil {
+		set = set.Common(*ends)
 	}
 	return set
 }

@@ -220,6 +220,11 @@ func (f *Fitness) weak(name string, roles Role) *Unmet {
 	return f.first(name, func(u Unmet) bool { return (u.Bars | u.Weakens).Has(roles) && u.Requirement != ReqPromote })
 }
 
+// Skipping is the requirement by which the named server leaves rows out of its data or its binary log, nil for none.
+func (f *Fitness) Skipping(name string) *Unmet {
+	return f.first(name, func(u Unmet) bool { return u.row.Skips == InApplier || u.row.Skips == InBinaryLog })
+}
+
 // Untrusted is why no transaction may be taken from the named server, not even once for a failover: it may have GTIDs
 // without their rows, or does not log them. A delay is no reason.
 func (f *Fitness) Untrusted(name string) *Unmet {

@@ -103,7 +103,11 @@ func (r *round) checkBackups(ctx context.Context) {
 		r.findf("the chain is healthy, and the recovery point stands still: %v", err)
 		return
 	}
+	timeline := now.timeline
 	end := r.checkRestore(ctx, wish{era: now})
+	if timeline != 0 && now.timeline != timeline { // what it had shipped just before is withdrawn too
+		now.gaps = append(now.gaps, span{before.Add(-2 * noticed), end.Point})
+	}
 	if purged, err := r.purgedAtDump(ctx); err != nil {
 		r.findf("status says healthy, but the dump slave cannot be asked: %v", err)
 	} else if !slices.Equal(purged, r.purged) {

@@ -131,6 +131,9 @@ type Orders struct {
 	Cuts []topology.Cut `json:"cuts,omitempty"`
 	// Empty are GTIDs that a master filled with empty transactions, as after a rewind. They make no snapshot diverge.
 	Empty topology.GTIDSet `json:"empty,omitzero"`
+	// Doubt says why the server or its binary log may lack rows, and DoubtMs for how long that is known.
+	Doubt   string `json:"doubt,omitempty"`
+	DoubtMs int64  `json:"doubtMs,omitempty"`
 	// Take is the number of the latest request to take one now, 0 for none.
 	Take uint64 `json:"take,omitempty"`
 	// DisabledEvents are the scheduled events, as database.name, that a person switched off

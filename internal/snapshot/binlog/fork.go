@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -17,6 +18,14 @@ type Chain struct {
 	Cuts    []snapshot.Cut
 	// Wait says why the server's data may not be the chain's now.
 	Wait string
+	// Doubt says why the server may lack rows although it has their GTIDs. The watchers noticed that at DoubtSince.
+	Doubt      string
+	DoubtSince time.Time
+}
+
+// DoubtChanged reports whether the watchers have begun or ceased to doubt the server since a timeline began.
+func (c Chain) DoubtChanged(t snapshot.Timeline) bool {
+	return c.Epoch != 0 && (c.Doubt == "") != (t.Doubt == "")
 }
 
 // head is what the stores hold of one timeline.
@@ -57,6 +66,8 @@ func whyFork(h head, server State, chain Chain, reused bool) (string, error) {
 		why = fmt.Sprintf("the server does not have %s", lost)
 	case reused:
 		why = fmt.Sprintf("the server has another transaction as %s", h.tip.GTID)
+	case chain.DoubtChanged(h.Timeline):
+		why = "the server's data is no longer doubted"
 	case chain.Contradicts(h.Timeline, h.epoch):
 		why = "the watchers are new"
 	case len(h.servers) > 0 && !slices.Contains(h.servers, server.UUID) && server.Master != "" && !promoted &&

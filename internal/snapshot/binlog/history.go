@@ -99,8 +99,12 @@ func FindHistory(ctx context.Context, r HistoryRequest) (*History, error) {
 	return w.h, nil
 }
 
-// rivalSlack is for how long a timeline must have been shipped alone to be the only living one.
-const rivalSlack = time.Minute
+const (
+	// rivalSlack is for how long a timeline must have been shipped alone to be the only living one.
+	rivalSlack = time.Minute
+	// lastSegment is how long after a fork the same service may still finish a segment of the parent.
+	lastSegment = 10 * time.Second
+)
 
 // rival returns another timeline to which a second dump service shipped after t began and until t's last minute, or 0.
 func rival(ctx context.Context, s *shelf, t snapshot.Timeline) (number uint64) {
@@ -111,7 +115,7 @@ func rival(ctx context.Context, s *shelf, t snapshot.Timeline) (number uint64) {
 	if err != nil || len(record) == 0 {
 		return 0
 	}
-	since := later(record[0].Modified, later(s.written[t.Number], s.notes[t.Number].At).Add(-rivalSlack))
+	since := later(record[0].Modified.Add(lastSegment), later(s.written[t.Number], s.notes[t.Number].At).Add(-rivalSlack))
 	for other, written := range s.written {
 		if other != t.Number && written.After(since) {
 			number = max(number, other)

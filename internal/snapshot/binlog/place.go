@@ -31,6 +31,14 @@ func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, no
 		return Placement{}, err
 	}
 	manifests, _ := r.List(ctx) // what cannot be read is not built on
+	forked := chain.DoubtChanged(timelines.Current()) && chain.Doubt != ""
+	if forked { // whatever has become of the server
+		t, err := inDoubt(ctx, timelines.Current(), shelves, manifests, chain)
+		if err != nil {
+			return Placement{}, err
+		}
+		timelines = begin(r, chain.Noted(timelines), shelves, t, now)
+	}
 	heads := make([]head, len(timelines))
 	for i, t := range timelines {
 		if heads[i], err = headOf(ctx, t, shelves, manifests); err != nil {
@@ -38,7 +46,7 @@ func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, no
 		}
 	}
 	current := heads[len(heads)-1]
-	p := Placement{Timelines: slices.Clone(timelines), Epoch: max(current.epoch, chain.Epoch, 1)}
+	p := Placement{Timelines: slices.Clone(timelines), Epoch: max(current.epoch, chain.Epoch, 1), Forked: forked}
 	// The server is asked after the stores, so it has all that a running shipper has stored.
 	server, reused, err := examine(ctx, log, current.tip)
 	why := ""
@@ -49,10 +57,15 @@ func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, no
 		p.Timelines = chain.Noted(p.Timelines)
 	}
 	if why != "" {
-		t := snapshot.Timeline{Number: nextNumber(r, timelines, shelves), Why: why, Epoch: chain.Epoch, UUID: server.UUID,
-			Began: later(now, current.Began.Add(time.Millisecond)).UTC()}
-		t.Parent, t.Fork = forkOf(heads, server, reused)
-		p = Placement{Timelines: append(p.Timelines, t), Epoch: max(chain.Epoch, 1), Forked: true}
+		t := snapshot.Timeline{Why: why, Epoch: chain.Epoch, UUID: server.UUID, Doubt: chain.Doubt}
+		t.Parent, t.Fork = forkOf(trusted(timelines, heads), server, reused)
+		switch {
+		case current.Doubt != "" && chain.Doubt != "":
+			t.Trusted = current.Trusted
+		case current.Doubt != "":
+			t.Skips = server.Executed
+		}
+		p = Placement{Timelines: begin(r, p.Timelines, shelves, t, now), Epoch: max(chain.Epoch, 1), Forked: true}
 	}
 	var failures []error
 	for _, s := range shelves {
@@ -64,6 +77,12 @@ func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, no
 		return Placement{}, errors.Join(failures...)
 	}
 	return p, err
+}
+
+// begin returns the timelines with t as the current one.
+func begin(r *snapshot.Repository, ts snapshot.Timelines, answering []*shelf, t snapshot.Timeline, now time.Time) snapshot.Timelines {
+	t.Number, t.Began = nextNumber(r, ts, answering), later(now, ts.Current().Began.Add(time.Millisecond)).UTC()
+	return append(slices.Clip(ts), t)
 }
 
 // Noted returns the timelines with the chain's promotions in the current one.

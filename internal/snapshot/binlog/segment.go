@@ -41,6 +41,8 @@ type Segment struct {
 	Unfinished string `json:"unfinished,omitempty"`
 	// Gap says why something is missing between the segment before it and this one.
 	Gap string `json:"gap,omitempty"`
+	// Closed is when it was shipped, by the dump machine's clock.
+	Closed time.Time `json:"closed,omitzero"`
 	// Run and Tip are carried from segment to segment, so that the last one tells all that a shipper needs to go on.
 	Run Run `json:"run,omitzero"`
 	Tip Tip `json:"tip,omitzero"`

@@ -88,11 +88,9 @@ func (s *shelf) headerUpTo(ctx context.Context, ids []SegmentID) (Segment, bool,
 	return Segment{}, false, nil
 }
 
-// first returns the place in ids where reading has to begin: at the last segment that is not tooLate, or where its first
-// transaction began. An unreadable segment does not stop the search, for it may not be needed.
-func (s *shelf) first(ctx context.Context, ids []SegmentID, tooLate func(Segment) bool) (int, error) {
-	var failure error
-	after := sort.Search(len(ids), func(i int) bool {
+// search returns the place of the first segment in ids that is tooLate. An unreadable one does not stop it, for it may not be needed.
+func (s *shelf) search(ctx context.Context, ids []SegmentID, tooLate func(Segment) bool) (at int, failure error) {
+	at = sort.Search(len(ids), func(i int) bool {
 		if failure != nil {
 			return true
 		}
@@ -104,6 +102,13 @@ func (s *shelf) first(ctx context.Context, ids []SegmentID, tooLate func(Segment
 		}
 		return i+headersTried >= len(ids)
 	})
+	return at, failure
+}
+
+// first returns the place in ids where reading has to begin: at the last segment that is not tooLate, or where its first
+// transaction began.
+func (s *shelf) first(ctx context.Context, ids []SegmentID, tooLate func(Segment) bool) (int, error) {
+	after, failure := s.search(ctx, ids, tooLate)
 	for first := after - 1; first > 0 && failure == nil; first-- {
 		header, err := s.header(ctx, ids[first])
 		switch {

@@ -110,7 +110,7 @@ func (s *shipper) resume(ctx context.Context) error {
 	if !found {
 		s.next.Previous = state.Executed
 		for _, start := range slices.Backward(s.Starts) {
-			if start.Contains(state.Purged) && state.Executed.Contains(start) {
+			if start.Contains(state.Purged.Union(t.Skips)) && state.Executed.Contains(start) {
 				s.next.Previous = start
 			}
 		}
@@ -125,8 +125,11 @@ func (s *shipper) resume(ctx context.Context) error {
 	if err := keepCaughtUp(ctx, s.Store, s.Product, t.Number); err != nil {
 		return err
 	}
-	if missing := state.Purged.Minus(s.next.Previous); !missing.Empty() {
+	if missing := state.Purged.Union(t.Skips).Minus(s.next.Previous); !missing.Empty() {
 		s.next.Previous, s.next.Gap = s.next.Previous.Union(missing), fmt.Sprintf("the server's binary log no longer has %s", missing)
+		if t.Skips.Contains(missing) {
+			s.next.Gap = fmt.Sprintf("the server may have left rows out of %s", missing)
+		}
 		s.next.Run = Run{Needs: s.next.Previous, Gap: s.next.Gap, Until: s.shipped.Until}
 		return s.close(ctx)
 	}
@@ -238,6 +241,7 @@ func (s *shipper) close(ctx context.Context) error {
 	if s.inside {
 		s.next.Unfinished = s.current.String()
 	}
+	s.next.Closed = s.Now().UTC()
 	bytes, err := PutSegment(ctx, s.Store, s.Codec, s.next)
 	if err != nil {
 		return err

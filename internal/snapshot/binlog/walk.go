@@ -273,7 +273,12 @@ func (w *walk) begin(s *shelf, segment Segment, e Event) error {
 
 // beyondFork is called for a transaction that an ancestor has, and the lineage has not. late says that it is after ToTime.
 func (w *walk) beyondFork(late bool) error {
-	switch wasCurrent := !w.ToTime.IsZero() && w.ToTime.Before(w.Lineage[w.at+1].Began); {
+	if w.isLast() { // it was shipped in doubt
+		return nil
+	}
+	child := w.Lineage[w.at+1]
+	switch wasCurrent := !w.ToTime.IsZero() && w.ToTime.Before(child.Began); {
+	case !late && (child.Doubt != "" || !child.Skips.Empty()): // it is no other history, but a doubted copy of this one
 	case wasCurrent && !late:
 		w.h.Abandoned = w.Lineage[w.at].Number
 	case wasCurrent && w.atFork():

@@ -147,6 +147,15 @@ func (s *choosing) snapshot(ctx context.Context) (from snapshot.NamedStore, m sn
 	if s.line, err = s.timelines.Lineage(s.Timeline); err != nil {
 		return from, m, err
 	}
+	if t := s.line.Last(); t.Doubt != "" && s.Timeline == 0 && s.Snapshot == "" {
+		if t.Parent == 0 || s.ToGTIDs.Empty() && s.Before.Empty() && (s.ToTime.IsZero() || s.ToTime.After(t.Trusted)) {
+			return from, m, &AmbiguousError{t.Number, t.Parent, fmt.Sprintf("the backups on timeline %d may lack rows (%s), and those on "+
+				"timeline %d end at %s", t.Number, t.Doubt, t.Parent, t.Trusted.UTC().Format(time.RFC3339))}
+		}
+		if s.line, err = s.timelines.Lineage(t.Parent); err != nil {
+			return from, m, err
+		}
+	}
 	s.held, s.unread = s.repository.List(ctx)
 	if s.Snapshot != "" {
 		if from, m, err = s.repository.Find(ctx, s.Snapshot, time.Time{}); err == nil && s.Timeline == 0 && (s.SnapshotOnly || !s.line.Holds(m)) {
