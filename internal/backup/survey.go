@@ -41,7 +41,8 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 				days.of(m.Point).Snapshots++
 			}
 			base := s.Bases[p.Name]
-			if unknown == nil && m.Diverged.Empty() && line.Holds(m) && (base == nil || m.Point.After(base.Point)) {
+			restorable := unknown == nil && m.Diverged.Empty() && line.Holds(m) && (line.Last().Doubt == "" || m.Timeline != line.Last().Number)
+			if restorable && (base == nil || m.Point.After(base.Point)) {
 				s.Bases[p.Name] = c.baseOf(p.Name, m)
 				report.Newest, report.AgeMs = m.ID, max(0, now.Sub(m.Point).Milliseconds())
 			}

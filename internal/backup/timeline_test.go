@@ -138,10 +138,13 @@ func TestWhatADoubtedServerLoggedIsRestoredOnlyOnRequest(t *testing.T) {
 		point, gap := recoveryPoint(&Base{}, l.ship())
 		assert.Equal(t, good[len(good)-1].at, point)
 		assert.Contains(t, gap, "it has a filter")
+		first := l.writer.NewestName(t.Context())
+		l.snapshot()
+		assert.Equal(t, first, (&Runner{Repository: l.writer}).Survey(t.Context()).Stores[0].Newest, "a doubted snapshot is no recovery point")
 		var ambiguous *restore.AmbiguousError
 		require.ErrorAs(t, l.refusal(restore.Wanted{}), &ambiguous)
 		assert.Equal(t, setOf(good[1:]), l.requireRestored(restore.Wanted{Timeline: ambiguous.Other}, good).History.GTIDs)
-		assert.Equal(t, setOf(l.held[1:]), l.requireRestored(restore.Wanted{Timeline: ambiguous.Current}, good).History.GTIDs)
+		assert.Equal(t, setOf(l.held), l.requireRestored(restore.Wanted{Timeline: ambiguous.Current}, good).Manifest.GTIDs)
 		l.requireRestored(restore.Wanted{ToTime: good[5].at}, good[:6])
 
 		during := l.history[len(good)+2].at
