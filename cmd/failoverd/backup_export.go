@@ -160,7 +160,8 @@ func (c *cli) printExported(done exportOutput, partial bool) {
 	if partial {
 		server = "a server without these tables"
 	}
-	c.sayf("", "Load it into %s. Give each mysql an account with all privileges, for example -h HOST -u root -p:", server)
+	c.sayf("", "Load it into %s, and stop at the first command that fails.", server)
+	c.println("Give each mysql the server and an account with root's privileges, such as -h HOST -u root -p.")
 	c.printf("  cd %s\n", commandWord(done.Directory))
 	for _, command := range done.Commands { // not wrapped, for they are to be copied
 		c.printf("  %s\n", command)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -138,7 +139,8 @@ func (p *logPrinter) sayFindings(found logFindings, l logFlags) {
 		p.sayf("", "Times are UTC, and it is %s now. For another day or zone, give a time such as 2026-11-28T15:03:00+01:00.", at(time.Now()))
 	}
 	for _, u := range found.Undo {
-		p.printf("\nTo undo %s at %s:\n", changesText(u.Changes), at(u.Committed))
+		destructive := slices.DeleteFunc(slices.Clone(u.Changes), func(c search.Change) bool { return !c.Destroys })
+		p.printf("\nTo undo %s at %s:\n", changesText(destructive), at(u.Committed))
 		p.printf("  %s\n", u.Command) // not wrapped, for it is to be copied
 		if len(u.Others) > 0 {
 			p.printf("  The same transaction also did %s.\n", changesText(u.Others))

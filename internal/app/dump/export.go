@@ -37,8 +37,12 @@ const (
 	readmeFile   = "README.txt"
 )
 
-// client keeps the bytes and the comments of definitions, and takes rows of any size.
-const client = "mysql --binary-mode --comments --max-allowed-packet=1G"
+// The clients keep the bytes of definitions, and take rows of any size. That of the log must not send the comments of
+// mysqlbinlog: within CREATE TABLE … SELECT the server refuses them (error 3977).
+const (
+	snapshotClient = "mysql --binary-mode --comments --max-allowed-packet=1G"
+	logClient      = "mysql --binary-mode --skip-comments --max-allowed-packet=1G"
+)
 
 // logFileBytes is the default of max_binlog_size.
 const logFileBytes = 1 << 30
@@ -84,12 +88,12 @@ func (e Export) Write(ctx context.Context, choice restore.Choice, contents resto
 	if err != nil {
 		return done, err
 	}
-	done.Commands = []string{"mysql < " + beginFile, client + " < " + snapshotFile}
+	done.Commands = []string{"mysql < " + beginFile, snapshotClient + " < " + snapshotFile}
 	if !script.Replayed.Empty() {
 		if err := writeLog(ctx, choice, dir); err != nil {
 			return done, err
 		}
-		done.Commands = append(done.Commands, "mysqlbinlog --verify-binlog-checksum "+logFiles+"* | "+client)
+		done.Commands = append(done.Commands, "mysqlbinlog --verify-binlog-checksum "+logFiles+"* | "+logClient)
 	}
 	done.Commands = append(done.Commands, "mysql < "+endFile)
 	if err := file(endFile, script.WriteEnd); err != nil {

@@ -133,6 +133,8 @@ func (s Script) WriteEnd(to io.Writer) error {
 type scriptWriter struct {
 	*bufio.Writer
 	job restore.Job
+	// tablespaces are the quoted names of those that were created.
+	tablespaces []string
 	// stopgaps counts the things that were made for a while, and undo takes them away again, the last first.
 	stopgaps int
 	undo     []string

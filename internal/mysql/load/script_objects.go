@@ -83,20 +83,33 @@ func (w *scriptWriter) object(o snapshot.Object) {
 	w.comment(fmt.Sprintf("The %s %q", o.Kind, o.Database+"."+o.Name))
 	database := sqltext.Identifier(o.Database)
 	w.statement(fmt.Sprintf(useSQL, database))
-	recollate := o.DatabaseCollation != "" && !slices.ContainsFunc(w.job.Schema.Databases, func(d snapshot.Database) bool {
-		return d.Name == o.Database && strings.Contains(d.Create, " COLLATE "+o.DatabaseCollation+" ")
-	})
-	if recollate {
-		w.statement("SET @was = (" + bind(collationOfSQL, o.Database) + ")")
+	own := w.otherDefaults(o)
+	if own != "" {
 		w.statement("ALTER DATABASE " + database + " COLLATE " + o.DatabaseCollation)
 	}
 	w.statement(fmt.Sprintf(clientsSQL, o.SQLMode, cmp.Or(o.Charset, "utf8mb4"), cmp.Or(o.Collation, "utf8mb4_0900_ai_ci"),
 		cmp.Or(o.TimeZone, "+00:00"), fmt.Sprintf("%.6f", float64(w.job.At.UnixMicro())/1e6)))
 	w.compound(awake(o))
 	w.statement(oursSQL)
-	if recollate {
-		w.statement(attemptOf("the collation of database "+o.Database, "CONCAT("+sqltext.Line("ALTER DATABASE "+database+" COLLATE ")+", @was)"))
+	if own != "" {
+		w.statement("ALTER DATABASE " + database + own)
 	}
+}
+
+var databaseDefaults = regexp.MustCompile(`/\*!40100 DEFAULT( CHARACTER SET \w+(?: COLLATE (\w+))?) \*/`)
+
+// otherDefaults returns the character set and collation of an object's database, if the object may have been made under others.
+// The database of a part may be in use, and is left as it is.
+func (w *scriptWriter) otherDefaults(o snapshot.Object) string {
+	for _, d := range w.job.Schema.Databases {
+		if d.Name != o.Database || o.DatabaseCollation == "" || w.job.Single {
+			continue
+		}
+		if m := databaseDefaults.FindStringSubmatch(d.Create); m != nil && m[2] != o.DatabaseCollation {
+			return m[1]
+		}
+	}
+	return ""
 }
 
 // views writes each view after those that it reads. A view may be broken at the source, so each is an attempt.

@@ -25,12 +25,7 @@ func (w *scriptWriter) table(t snapshot.Table, rows restore.TableRows) error {
 	w.statement(fmt.Sprintf(useSQL, sqltext.Identifier(t.Database)))
 	create := t.Create
 	if d, err := parseDefinition(create); err == nil {
-		for _, m := range tablespace.FindAllStringSubmatch(d.tail, -1) {
-			if fileName.MatchString(m[1]) {
-				w.attempt("", fmt.Sprintf(tablespaceSQL, m[1], sqltext.Name(m[1])))
-			}
-		}
-		d.tail = directory.ReplaceAllString(d.tail, "") // a directory of the source's machine
+		d.tail = tablespace.ReplaceAllStringFunc(directory.ReplaceAllString(d.tail, ""), w.place)
 		create = d.inheriting().String()
 	}
 	w.statement(create)
@@ -52,6 +47,21 @@ func (w *scriptWriter) table(t snapshot.Table, rows restore.TableRows) error {
 		w.statement(fmt.Sprintf(alterSQL, quoteID(t.ID()), fmt.Sprintf(counterClause, t.AutoIncrement)))
 	}
 	return nil
+}
+
+// place creates the general tablespace that a clause names, and returns the clause if the table can keep it. A server that
+// holds other data may have the tablespace or not, so a part goes to the usual place.
+func (w *scriptWriter) place(clause string) string {
+	name := tablespace.FindStringSubmatch(clause)[1]
+	switch {
+	case strings.HasPrefix(name, "`innodb_"), slices.Contains(w.tablespaces, name): // every server has the former
+	case w.job.Single || !fileName.MatchString(name):
+		return ""
+	default:
+		w.tablespaces = append(w.tablespaces, name)
+		w.statement(fmt.Sprintf(tablespaceSQL, name, sqltext.Name(name)))
+	}
+	return clause
 }
 
 // sourceZone is an expression for the time zone that Server.zone finds.

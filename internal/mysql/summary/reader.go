@@ -142,7 +142,7 @@ func (r *Reader) rows(p *replication.BinlogParser, raw []byte, kind search.Kind)
 	e := parsed.(*replication.RowsEvent)
 	c := search.Change{Kind: kind, Database: string(e.Table.Schema), Table: string(e.Table.Table), Destroys: kind != search.Insert}
 	if c.Rows, err = changes.CountRows(e, r.images, replication.EventType(raw[4]) == replication.PARTIAL_UPDATE_ROWS_EVENT); err != nil {
-		return fmt.Errorf("table %q: %w", c.Name(), err)
+		c.Rows, c.Statement = 0, "(its rows could not be counted)" // the table is known, and the mistake may come later
 	}
 	r.add(c)
 	return nil

@@ -162,11 +162,14 @@ func TestABackupIsReadWithoutAServer(t *testing.T) {
 	require.NoError(t, horrors.Load(t.Context(), l.source))
 	run(t, l.source, "USE shop", "CREATE TABLE orders (id INT PRIMARY KEY, j JSON, state VARCHAR(9))", fill,
 		"CREATE TRIGGER stamp BEFORE INSERT ON orders FOR EACH ROW SET NEW.state = 'stamped'",
+		"CREATE PROCEDURE older() SELECT 1", "ALTER DATABASE shop CHARACTER SET latin1",
+		"CREATE TABLESPACE space ADD DATAFILE 'space.ibd'", "CREATE TABLE placed (a INT) TABLESPACE space",
 		"CREATE TABLE gone (a INT)", "GRANT SELECT (a) ON gone TO fred", "DROP TABLE gone")
 	l.backup(t, "run", "--once")
 	run(t, l.source, "DELETE FROM shop.orders WHERE id IN (5, 6)", "UPDATE shop.orders SET state = 'paid' WHERE id = 7")
 	l.backup(t, "run", "--once")
 	run(t, l.source, "USE shop", "UPDATE horrors.times SET id = id + 100", "INSERT INTO horrors.no_key VALUES (9, 'later')",
+		"CREATE TABLE copied AS SELECT id FROM orders",
 		"SET binlog_transaction_compression = ON", "DELETE FROM orders WHERE id > 500", "SET binlog_transaction_compression = OFF",
 		"SET binlog_row_value_options = PARTIAL_JSON, binlog_row_image = MINIMAL", "UPDATE orders SET j = JSON_SET(j, '$.n', 0) WHERE id > 480",
 		"FLUSH BINARY LOGS", "SET binlog_format = STATEMENT", "UPDATE orders SET state = 'SECRET' WHERE id = 1",
