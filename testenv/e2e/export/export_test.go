@@ -142,6 +142,9 @@ func (l *lab) picture(t *testing.T, s *testenv.Server) []string {
 		if table == "horrors/json" { // a document's bytes depend on how it was made
 			query = "SELECT '', GROUP_CONCAT(CRC32(j) ORDER BY id) FROM horrors.json"
 		}
+		if table == "horrors/in_archive" { // CHECKSUM TABLE gave 0 for one that was just filled
+			query = "SELECT '', CONCAT(COUNT(*), ' ', COALESCE(GROUP_CONCAT(id, QUOTE(v) ORDER BY id), '')) FROM horrors.in_archive"
+		}
 		var name, sum string
 		require.NoError(t, s.DB().QueryRowContext(t.Context(), query).Scan(&name, &sum), table)
 		lines = append(lines, table+" "+sum)
