@@ -1,9 +1,10 @@
 package snapshot
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
-	"strings"
 	"sync"
 
 	"github.com/failoverd/failoverd/internal/object"
@@ -35,8 +36,14 @@ func (k *Marks) of(ctx context.Context, store object.Store, codec *Codec, m Mani
 	if known {
 		return objects, nil
 	}
-	var catalog Catalog // a summary has no tables to hold it against, but its checksum
-	if err := loadJSON(ctx, store, codec, m.Catalog, &catalog); err != nil {
+	plain, err := Read(ctx, store, codec, m.Catalog)
+	if err == nil {
+		objects, err = keysIn(plain)
+	}
+	if err == nil && len(objects) == 0 && m.Totals.Bytes > 0 {
+		err = fmt.Errorf("%w: it names no object", ErrDamaged)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("catalog of %s: %w", m.ID, err)
 	}
 	k.mu.Lock()
@@ -44,21 +51,41 @@ func (k *Marks) of(ctx context.Context, store object.Store, codec *Codec, m Mani
 	if k.objects == nil {
 		k.objects, k.names = map[string][]string{}, map[string]string{}
 	}
-	seen := map[string]bool{}
-	for _, t := range catalog.Tables {
-		for _, piece := range t.pieces() {
-			if seen[piece.Key] {
-				continue
-			}
-			seen[piece.Key] = true
-			if _, known := k.names[piece.Key]; !known {
-				k.names[piece.Key] = strings.Clone(piece.Key)
-			}
-			objects = append(objects, k.names[piece.Key])
+	for i, key := range objects {
+		if _, known := k.names[key]; !known {
+			k.names[key] = key
 		}
+		objects[i] = k.names[key]
 	}
 	k.objects[m.Catalog.SHA256] = objects
 	return objects, nil
+}
+
+// keysIn returns the key of each object that a stored catalog refers to, once. It does not parse the rest, which takes
+// long for thousands of tables. A catalog is compact JSON, and within a string a quotation mark is escaped, so only a Ref has this text.
+func keysIn(catalog []byte) (keys []string, err error) {
+	const member = `"key":`
+	seen := map[string]bool{}
+	for {
+		_, rest, found := bytes.Cut(catalog, []byte(member))
+		if !found {
+			return keys, nil
+		}
+		end := bytes.Index(rest, []byte(`","`))
+		if end < 0 {
+			return nil, ErrDamaged
+		}
+		quoted := rest[:end+1]
+		if catalog = rest[end+1:]; seen[string(quoted)] {
+			continue
+		}
+		seen[string(quoted)] = true
+		var key string
+		if err := json.Unmarshal(quoted, &key); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
+		}
+		keys = append(keys, key)
+	}
 }
 
 // forget drops all but the catalogs of these snapshots.
