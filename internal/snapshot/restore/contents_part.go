@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,30 +11,13 @@ import (
 // Part returns the contents with only these tables and their triggers, and these databases with all that is in them. It
 // fails if the snapshot lacks one.
 func (c Contents) Part(tables []snapshot.TableID, databases []string) (Contents, error) {
-	all := c.Job.Schema
-	for _, id := range tables {
-		if !slices.ContainsFunc(all.Tables, func(t snapshot.Table) bool { return t.ID() == id }) {
-			return c, fmt.Errorf("snapshot %s holds no table %q", c.Job.ID, id)
-		}
+	part := Selection{Tables: tables, Databases: databases}
+	if err := part.reduce(&c.Job); err != nil {
+		return c, err
 	}
-	for _, name := range databases {
-		if !slices.ContainsFunc(all.Databases, func(d snapshot.Database) bool { return d.Name == name }) {
-			return c, fmt.Errorf("snapshot %s holds no database %q", c.Job.ID, name)
-		}
-	}
-	wanted := func(id snapshot.TableID) bool {
-		return slices.Contains(databases, id.Database) || slices.Contains(tables, id)
-	}
-	c.Job.Single, c.Job.Schema = true, snapshot.Schema{Settings: all.Settings,
-		Databases: slices.DeleteFunc(slices.Clone(all.Databases), func(d snapshot.Database) bool {
-			return !slices.Contains(databases, d.Name) &&
-				!slices.ContainsFunc(tables, func(id snapshot.TableID) bool { return id.Database == d.Name })
-		}),
-		Tables: slices.DeleteFunc(slices.Clone(all.Tables), func(t snapshot.Table) bool { return !wanted(t.ID()) }),
-		Objects: slices.DeleteFunc(slices.Clone(all.Objects), func(o snapshot.Object) bool {
-			return !wanted(snapshot.TableID{Database: o.Database, Name: triggeredBy(o)})
-		}),
-	}
+	c.Job.Schema.Objects = slices.DeleteFunc(c.Job.Schema.Objects, func(o snapshot.Object) bool {
+		return !part.Has(snapshot.TableID{Database: o.Database, Name: triggeredBy(o)})
+	})
 	return c, nil
 }
 
