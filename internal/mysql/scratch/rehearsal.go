@@ -1,12 +1,14 @@
 package scratch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
@@ -38,6 +40,13 @@ var _ restore.Scratch = Scratch{}
 // Start implements restore.Scratch.
 func (s Scratch) Start(ctx context.Context, settings map[string]string) (restore.DrillServer, error) {
 	return s.start(ctx, Options{Settings: settings})
+}
+
+// Free implements restore.Scratch.
+func (s Scratch) Free() (string, int64, error) {
+	dir := cmp.Or(s.Dir, os.TempDir())
+	bytes, err := capacity.Disk(dir)
+	return dir, bytes, err
 }
 
 // Version implements restore.Scratch.

@@ -18,6 +18,7 @@ import (
 // Scratch is a factory of temporary, empty MySQL servers for drills (test restores).
 type Scratch interface {
 	BaseScratch
+	Disk
 	// Start starts a new, empty server. settings are those of the server that was backed up.
 	Start(ctx context.Context, settings map[string]string) (DrillServer, error)
 }
@@ -96,7 +97,7 @@ func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) 
 		d.fail("a restore is refused: %s", req.refusal)
 		d.report.LogFailed = true
 	}
-	err := d.run(ctx)
+	err := sparingDisk(ctx, req.Scratch, req.leastDisk(), d.run)
 	d.report.Finished = time.Now()
 	if err != nil {
 		if ctx.Err() != nil {

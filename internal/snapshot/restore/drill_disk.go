@@ -1,0 +1,58 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// Disk is where the server of a drill keeps its files. The dump slave may have its own on the same one.
+type Disk interface {
+	// Free returns the directory, and how many bytes are free there.
+	Free() (dir string, bytes int64, err error)
+}
+
+// leastDisk is about the least that the drill's server takes: the rows with their keys, or the files, and the replayed log twice.
+func (r DrillRequest) leastDisk() int64 {
+	bytes := r.Manifest.Totals.Bytes
+	if r.Manifest.Logical() {
+		bytes += bytes / 4
+	}
+	if r.History != nil {
+		bytes += 2 * r.History.Bytes
+	}
+	return bytes
+}
+
+// sparingDisk runs do unless the disk has too little room for needed bytes. It cancels do before the last tenth of the free
+// space is used, for indexes may take much more than the rows.
+func sparingDisk(ctx context.Context, disk Disk, needed int64, do func(context.Context) error) error {
+	const remedy = "make room, or name another directory in drill.dir or with --dir"
+	dir, free, err := disk.Free()
+	if err != nil {
+		return err
+	}
+	reserve := free / 10
+	if needed > free-reserve {
+		return fmt.Errorf("%s has %d MB free, and the drill needs at least %d MB there: %s", dir, free/1e6, (needed+reserve)/1e6, remedy)
+	}
+	full := fmt.Errorf("the drill was stopped, so that it does not fill the disk of %s: %s", dir, remedy)
+	watched, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		for tick := time.Tick(time.Second); ; {
+			select {
+			case <-watched.Done():
+				return
+			case <-tick:
+			}
+			if _, free, err := disk.Free(); err == nil && free < reserve {
+				cancel(full)
+			}
+		}
+	}()
+	if err = do(watched); err != nil && ctx.Err() == nil && watched.Err() != nil {
+		return full
+	}
+	return err
+}
