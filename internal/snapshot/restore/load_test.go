@@ -291,3 +291,5 @@ func TestDrill(t *testing.T) {
 		})
 	}
 }
+
+func (*pretender) Free() (string, int64, error) { return "/drills", 1 << 40, nil }
