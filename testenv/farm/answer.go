@@ -104,6 +104,7 @@ var statements = []statement{
 	{"SELECT CAST(NOW(6)", func(*session, string) *result {
 		return row(time.Now().UTC().Add(2 * time.Second).Format("2006-01-02 15:04:05.000000"))
 	}},
+	{"SELECT @@GLOBAL.super_read_only OR @@GLOBAL.read_only, ", func(a *session, _ string) *result { return row(flag(a.server.closed), 0) }},
 	{"SELECT @@GLOBAL.super_read_only", func(a *session, _ string) *result { return row(flag(a.server.closed)) }},
 	{"SELECT VERSION()", func(*session, string) *result { return row(version) }},
 	{"SELECT SUM(USER", func(*session, string) *result { return row(1, 0) }},

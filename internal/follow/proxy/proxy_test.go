@@ -252,7 +252,8 @@ func TestClientsThatLeaveAreForgotten(t *testing.T) {
 	p, cfg := newProxy(t, time.Minute)
 	for range 20 {
 		c := connect(t, cfg.Writer)
-		_ = c.Close()
+		require.NoError(t, c.CloseWrite())
+		require.Eventually(t, c.cut, 10*time.Second, time.Millisecond, "the proxy notices that it has left")
 	}
 	speaks := connect(t, cfg.Writer)
 	_, _ = speaks.Write([]byte("GET / HTTP/1.0\r\n\r\n"))
