@@ -120,11 +120,11 @@ func (s *Server) checkWhole(ctx context.Context, cn *sql.Conn, resumed bool) err
 		return fmt.Errorf("%d replicas replicate from it, but a restore is not replicated: use a server without replicas", followers)
 	}
 	if s.sealed {
-		if closed, err := global(ctx, cn, "read_only"); err != nil { // a kill may have come before super_read_only was set
+		if closed, err := global(ctx, cn, "super_read_only"); err != nil {
 			return err
 		} else if closed != "ON" {
-			return fmt.Errorf("snapshot %s was restored into it, and it is writable: if it is in use already, drop its database %s",
-				s.job.ID, stateDatabase)
+			return fmt.Errorf("snapshot %s was restored into it, and it is writable: if it is in use already, drop its database %s. "+
+				"Otherwise run SET GLOBAL super_read_only = ON there, and repeat the command", s.job.ID, stateDatabase)
 		}
 	}
 	if resumed {

@@ -177,21 +177,27 @@ func (l *Live) Index(context.Context, snapshot.Table) error { return nil }
 func (l *Live) Finish(ctx context.Context) ([]snapshot.Note, error) {
 	s := l.server
 	err := l.session(ctx, func(cn *sql.Conn) error {
-		for _, t := range s.job.Schema.Tables { // they follow the table when it is renamed
-			if err := s.makeHistograms(ctx, cn, l.work[t.ID()]); err != nil {
-				return err
-			}
-		}
-		p, err := l.plan(ctx, cn)
+		p, err := l.prepare(ctx, cn)
 		if err != nil {
-			return err
-		}
-		if err := l.remember(ctx, cn, p); err != nil {
 			return err
 		}
 		return l.place(ctx, cn, p, false)
 	})
 	return append(s.notes, s.zoneNotes()...), err
+}
+
+// prepare completes the work tables, and stores the plan for putting them in place.
+func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
+	for _, t := range l.server.job.Schema.Tables { // they follow the table when it is renamed
+		if err := l.server.makeHistograms(ctx, cn, l.work[t.ID()]); err != nil {
+			return nil, err
+		}
+	}
+	p, err := l.plan(ctx, cn)
+	if err != nil {
+		return nil, err
+	}
+	return p, l.remember(ctx, cn, p)
 }
 
 // cleanTimeout bounds how long the work databases may take to be dropped after a failure.
