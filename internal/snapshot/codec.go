@@ -95,7 +95,10 @@ func (b *Codec) Seal(dst, plain []byte) ([]byte, error) {
 
 // Open is the inverse of Seal. The error is ErrSealed when it cannot be decrypted with
 // what the Codec has, or ErrDamaged.
-func (b *Codec) Open(sealed []byte) ([]byte, error) {
+func (b *Codec) Open(sealed []byte) ([]byte, error) { return b.open(nil, sealed) }
+
+// open is Open that appends to dst.
+func (b *Codec) open(dst, sealed []byte) ([]byte, error) {
 	if bytes.HasPrefix(sealed, []byte(ageMagic)) {
 		if len(b.keys.Identities) == 0 {
 			return nil, fmt.Errorf("decrypt: the backup is encrypted, and no age identity was given: %w", ErrSealed)
@@ -111,7 +114,7 @@ func (b *Codec) Open(sealed []byte) ([]byte, error) {
 			return nil, fmt.Errorf("decrypt: %w: %w", ErrDamaged, err)
 		}
 	}
-	plain, err := b.decoder.DecodeAll(sealed, nil)
+	plain, err := b.decoder.DecodeAll(sealed, dst)
 	if err != nil {
 		return nil, fmt.Errorf("decompress: %w: %w", ErrDamaged, err)
 	}

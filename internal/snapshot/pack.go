@@ -156,11 +156,16 @@ func refTo(key string, sealed []byte) Ref {
 // Read returns what ref refers to, opened. The error names the object, and the place
 // in it, that is missing or not what was written.
 func Read(ctx context.Context, store object.Store, codec *Codec, ref Ref) ([]byte, error) {
+	return ReadInto(ctx, nil, store, codec, ref)
+}
+
+// ReadInto is Read that reuses the memory of buffer.
+func ReadInto(ctx context.Context, buffer []byte, store object.Store, codec *Codec, ref Ref) ([]byte, error) {
 	sealed, err := readSealed(ctx, store, ref)
 	if err != nil {
 		return nil, err
 	}
-	plain, err := codec.Open(sealed)
+	plain, err := codec.open(buffer[:0], sealed)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", ref, err)
 	}

@@ -39,7 +39,9 @@ func (s *Server) startOnFiles(ctx context.Context, o Options, config string) err
 	}
 	defer os.Remove(first)
 	s.recovers = true
-	return s.start(ctx, append(o.arguments(), "--init-file="+first))
+	// The first start with its own my.cnf makes the certificates, which this one does not need.
+	return s.start(ctx, append(o.arguments(), "--init-file="+first,
+		"--auto-generate-certs=OFF", "--sha256-password-auto-generate-rsa-keys=OFF"))
 }
 
 func (s *Server) data() string { return filepath.Join(s.dir, "data") }

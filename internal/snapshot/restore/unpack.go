@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -54,13 +53,21 @@ func unpack(ctx context.Context, req LoadRequest, dir string) error {
 	}
 	wrote(0)
 	group, working := errgroup.WithContext(ctx)
-	group.SetLimit(min(max(req.Workers, 1), mostUnpackers))
+	buffers := make(chan []byte, min(max(req.Workers, 1), mostUnpackers)) // one for each worker
+	for range cap(buffers) {
+		buffers <- nil
+	}
 	for _, piece := range catalog.FilePieces() {
+		buffer := <-buffers
 		if working.Err() != nil {
 			break
 		}
-		group.Go(func() error {
-			if err := writePiece(working, req.Store, req.Codec, root, piece); err != nil {
+		group.Go(func() (err error) {
+			defer func() { buffers <- buffer }()
+			if buffer, err = snapshot.ReadInto(working, buffer, req.Store, req.Codec, piece.Chunk.Ref); err == nil {
+				err = writePiece(root, piece, buffer)
+			}
+			if err != nil {
 				return fmt.Errorf("file %s: %w", piece.Path, err)
 			}
 			wrote(piece.Chunk.Raw)
@@ -92,11 +99,7 @@ func createFiles(root *os.Root, catalog snapshot.Catalog) error {
 	return nil
 }
 
-func writePiece(ctx context.Context, store object.Store, codec *snapshot.Codec, root *os.Root, piece snapshot.FilePiece) error {
-	plain, err := snapshot.Read(ctx, store, codec, piece.Chunk.Ref)
-	if err != nil {
-		return err
-	}
+func writePiece(root *os.Root, piece snapshot.FilePiece, plain []byte) error {
 	if err := piece.Chunk.CheckFileBytes(plain); err != nil {
 		return err
 	}
