@@ -102,8 +102,8 @@ func (w *WebServers) Count(now time.Time) *api.FollowersCount {
 	return out
 }
 
-// maxReportedNames limits how many product names, and how many names of config targets, are stored from a web server's report.
-const maxReportedNames = 100
+// maxReportedTargets limits how many names of config targets are stored from a web server's report.
+const maxReportedTargets = 100
 
 // Report stores a web server's periodic report of the config that it uses. It returns an error if the report has no ID.
 func (w *WebServers) Report(who FollowerID, report wire.Report, now time.Time) error {
@@ -111,7 +111,8 @@ func (w *WebServers) Report(who FollowerID, report wire.Report, now time.Time) e
 		return api.BadRequestf("id is missing")
 	}
 	report.Machine, report.Refused = truncate(report.Machine), truncate(report.Refused)
-	report.Products, report.Targets = truncateAll(report.Products), truncateAll(report.Targets)
+	report.Products = truncateAll(report.Products) // all of them: without one, a change of it would not count
+	report.Targets = truncateAll(report.Targets[:min(len(report.Targets), maxReportedTargets)])
 	if report.Reload != nil {
 		report.Reload.Target, report.Reload.Error = truncate(report.Reload.Target), truncate(report.Reload.Error)
 	}
@@ -158,9 +159,9 @@ func dropCurrentEpochs(f api.Followers, newest map[string]uint64) {
 	}
 }
 
-// truncateAll returns a copy of the first maxReportedNames names, each cut to 1,000 bytes.
+// truncateAll returns a copy of the names, each cut to 1,000 bytes.
 func truncateAll(names []string) []string {
-	names = slices.Clone(names[:min(len(names), maxReportedNames)])
+	names = slices.Clone(names)
 	for i, name := range names {
 		names[i] = truncate(name)
 	}

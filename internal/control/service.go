@@ -15,10 +15,11 @@ import (
 // Service handles the requests that reach one watcher. It is safe for concurrent use.
 type Service struct {
 	// These keep what clients have reported, in memory only. The clients report again within seconds.
-	Guards       *Guards
-	DumpServices *DumpServices
-	WebServers   *WebServers
-	Stops        *Stops
+	Guards        *Guards
+	DumpServices  *DumpServices
+	WebServers    *WebServers
+	Stops         *Stops
+	Announcements *Announcements
 
 	watcher     Watcher
 	clock       Clock
@@ -67,7 +68,7 @@ type Config struct {
 // New returns the Service of a watcher.
 func New(w Watcher, cfg Config) *Service {
 	return &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: newWebServers(cfg.Feed),
-		Stops: newStops(cfg.Clock), watcher: w, clock: cfg.Clock, keepLog: cfg.KeepLog,
+		Stops: newStops(cfg.Clock), Announcements: newAnnouncements(cfg.Clock), watcher: w, clock: cfg.Clock, keepLog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, publishable: cfg.Publishable,
 		members: cfg.Members, authorities: cfg.Authorities, installation: cfg.Installation}
 }

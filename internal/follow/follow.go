@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/failoverd/failoverd/internal/follow/answer"
+	"github.com/failoverd/failoverd/internal/follow/proxy"
 	"github.com/failoverd/failoverd/internal/follow/source"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/publish"
@@ -56,15 +57,33 @@ func Run(ctx context.Context, cfg Config, logger hclog.Logger) error {
 	if len(cfg.Endpoints) > 0 {
 		wg.Go(func() { newReporter(cfg, configs, known, logger).run(ctx) })
 	}
+	holders := map[string]Holder{}
 	for _, t := range cfg.Targets {
+		if _, sink := t.sink(); sink != nil {
+			if holder, can := sink.(Holder); can {
+				holders[t.name()] = holder
+			}
+		}
 		one, logger := &target{Target: t, cfg: &cfg, state: st, running: known, delay: delay(cfg, t)}, logger.With("target", t.name())
 		if one.service = one.newService(logger); one.service != nil {
 			wg.Go(func() { one.service.Run(ctx) })
 		}
 		wg.Go(func() { follow(ctx, configs, one, logger) })
 	}
-	for _, p := range cfg.Proxies {
-		wg.Go(func() { forward(ctx, configs, p, known, logger) })
+	for _, c := range cfg.Proxies {
+		p, err := proxy.New(c, logger)
+		if err != nil {
+			logger.Error("proxy not started: restart this process", "error", err)
+			continue
+		}
+		if holder, can := any(p).(Holder); can {
+			holders[c.Name()] = holder
+		}
+		wg.Go(func() { forward(ctx, configs, c, p, known, logger) })
+	}
+	if len(holders) > 0 && len(cfg.Endpoints) > 0 {
+		h := &holds{holders: holders, running: known, logger: logger, latest: map[string]*hold{}}
+		wg.Go(func() { listenForSwitchovers(ctx, cfg, configs, h) })
 	}
 	if cfg.OnChange != nil {
 		wg.Go(func() {

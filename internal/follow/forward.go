@@ -17,12 +17,7 @@ import (
 
 // forward runs a proxy until ctx ends. It is a target among others: each config is applied at once and reported. A port
 // that cannot be opened is tried again, with backoff.
-func forward(ctx context.Context, configs *source.Source, cfg proxy.Config, known *running, logger hclog.Logger) {
-	p, err := proxy.New(cfg, logger)
-	if err != nil {
-		logger.Error("proxy not started: restart this process", "error", err)
-		return
-	}
+func forward(ctx context.Context, configs *source.Source, cfg proxy.Config, p *proxy.Proxy, known *running, logger hclog.Logger) {
 	defer p.Close()
 	backoff := retryMin
 	var head *publish.Head

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"os"
@@ -26,10 +27,12 @@ type running struct {
 	moved    map[string]time.Time     // since when they run on a product's epoch
 	reload   *wire.Reload
 	reloadAt time.Time
+	changed  chan struct{} // closed when a target runs on another document
 }
 
 func newRunning(targets []string) *running {
-	return &running{targets: targets, news: make(chan struct{}, 1), on: map[string]*publish.Head{}, moved: map[string]time.Time{}}
+	return &running{targets: targets, news: make(chan struct{}, 1), on: map[string]*publish.Head{}, moved: map[string]time.Time{},
+		changed: make(chan struct{})}
 }
 
 // note takes down how a target was brought to a document.
@@ -47,10 +50,36 @@ func (r *running) note(target string, head *publish.Head, took time.Duration, ch
 	if err == nil {
 		r.on[target] = head
 		r.move(now)
+		close(r.changed)
+		r.changed = make(chan struct{})
 	}
 	select {
 	case r.news <- struct{}{}:
 	default:
+	}
+}
+
+// headOf returns the document that a target runs on, nil while it has none.
+func (r *running) headOf(target string) *publish.Head {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.on[target]
+}
+
+// await returns when a target runs on a document that fits, or when ctx ends.
+func (r *running) await(ctx context.Context, target string, fits func(*publish.Document) bool) {
+	for {
+		r.mu.Lock()
+		head, changed := r.on[target], r.changed
+		r.mu.Unlock()
+		if head != nil && fits(head.Document) {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
 	}
 }
 

@@ -70,6 +70,7 @@ func (c *Config) httpClient() (*http.Client, error) {
 		Transport: &http.Transport{
 			TLSClientConfig:     tlsConfig,
 			TLSHandshakeTimeout: connectTimeout,
+			MaxIdleConnsPerHost: 3, // for configs, announcements and reports
 			DialContext:         (&net.Dialer{Timeout: connectTimeout, KeepAlive: 5 * time.Second}).DialContext,
 		},
 		// A redirect would lead to a server that the config does not name.

@@ -61,7 +61,7 @@ func init() { // not a literal, because reach functions refer to the table's use
 			"and the high-water mark.", fed},
 		{Armed, "The server receives from its source and offers acknowledgements.", armed},
 		{Disarmed, "The server offers no acknowledgements.", disarmed},
-		{Closed, "The old master is read-only and the target has executed all of it.", closed},
+		{Closed, "The old master is read-only and the target has executed all of it. Proxies were told before.", closed},
 		{CaughtUp, "The server has executed what its source had a moment ago. For the target of a switchover, " +
 			"the master's commits are delayed until that is so.", caughtUp},
 		{Writable, "The server waits for acknowledgements, where the policy says so, and is writable.", writable},

@@ -109,15 +109,9 @@ func closed(ctx context.Context, s stepContext) (string, error) {
 	if err := old.AwaitStatements(ctx); err != nil {
 		return "", err
 	}
-	seen := lookTogether(ctx, s, []string{s.step.Server, s.step.Source})
-	if err := cmp.Or(seen[s.step.Server].err, seen[s.step.Source].err); err != nil {
-		return "", err
-	}
-	if reasons := againstHandover(s.chain.Fitness(seen.facts()), s.step.Server, s.step.Source); len(reasons) > 0 {
-		return "", Refusal{reasons}
-	}
-	unthrottle(ctx, info, old, seen[s.step.Server].facts) // the closing waits for commits
-	if err := old.SetSuperReadOnly(ctx, true); err != nil {
+	announced := s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch)
+	if err := closeMaster(ctx, s, info, old); err != nil {
+		s.WithdrawSwitchover(s.chain.Product, s.chain.Epoch) // after a later failure the undo does it, when the master is writable again
 		return "", err
 	}
 	var facts topology.Facts // no client can write meanwhile: only what is needed is asked for
@@ -134,10 +128,32 @@ func closed(ctx context.Context, s stepContext) (string, error) {
 		return "", fmt.Errorf("%s catching up: %w", s.step.Source, err)
 	}
 	s.proved(facts.Executed)
-	return "", nil
+	return announced, nil
 }
 
+// closeMaster makes the master of a switchover read-only, unless the facts of this moment speak against the switchover.
+func closeMaster(ctx context.Context, s stepContext, info topology.Server, old Server) error {
+	seen := lookTogether(ctx, s, []string{s.step.Server, s.step.Source})
+	if err := cmp.Or(seen[s.step.Server].err, seen[s.step.Source].err); err != nil {
+		return err
+	}
+	if reasons := againstHandover(s.chain.Fitness(seen.facts()), s.step.Server, s.step.Source); len(reasons) > 0 {
+		return Refusal{reasons}
+	}
+	unthrottle(ctx, info, old, seen[s.step.Server].facts) // the closing waits for commits
+	return old.SetSuperReadOnly(ctx, true)
+}
+
+// writable opens the server. If that undoes a switchover, the proxies go on with it at once.
 func writable(ctx context.Context, s stepContext) (string, error) {
+	note, err := openServer(ctx, s)
+	if err == nil && s.plan.Kind == Switchover && s.step.Server == s.plan.From {
+		s.WithdrawSwitchover(s.chain.Product, s.chain.Epoch)
+	}
+	return note, err
+}
+
+func openServer(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.look(ctx)
 	if err != nil {
 		return "", err

@@ -113,6 +113,11 @@ type World interface {
 	// Publish makes the chain known to the outside. It returns when watchers can
 	// tell followers; the object store catches up by itself when it is away.
 	Publish(ctx context.Context, product string) error
+	// AnnounceSwitchover has proxies hold new connections for the master of this epoch, and gives their running work a second to end.
+	// It returns a sentence for the history, if there is any proxy. It cannot fail, for no promise rests on it.
+	AnnounceSwitchover(ctx context.Context, product string, epoch uint64) string
+	// WithdrawSwitchover has them go on with that master.
+	WithdrawSwitchover(product string, epoch uint64)
 	// Kill has the guard on the server's host kill mysqld, within a few seconds. It returns nil only when that is certain.
 	Kill(ctx context.Context, s topology.Server, why string) error
 	// Pause waits, and returns early with an error when ctx ends.

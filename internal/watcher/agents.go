@@ -33,6 +33,12 @@ type Stops interface {
 	Stopping(product string) map[string]string
 }
 
+// Followers are the web servers that ask this watcher for announcements. The methods are promote.World's.
+type Followers interface {
+	AnnounceSwitchover(ctx context.Context, product string, epoch uint64) string
+	WithdrawSwitchover(product string, epoch uint64)
+}
+
 // noAgents stands for all of these until SetAgents is called.
 type noAgents struct{}
 
@@ -46,9 +52,13 @@ func (noAgents) Backups(string, time.Time) topology.Backups { return topology.Ba
 
 func (noAgents) Stopping(string) map[string]string { return nil }
 
+func (noAgents) AnnounceSwitchover(context.Context, string, uint64) string { return "" }
+
+func (noAgents) WithdrawSwitchover(string, uint64) {}
+
 // SetAgents tells the watcher of those who act for it on other hosts. Call it before Run and Case.
-func (w *Watcher) SetAgents(guards Guards, dumps DumpServices, stops Stops) {
-	w.guards, w.dumps, w.stops = guards, dumps, stops
+func (w *Watcher) SetAgents(guards Guards, dumps DumpServices, stops Stops, followers Followers) {
+	w.guards, w.dumps, w.stops, w.followers = guards, dumps, stops, followers
 }
 
 func (a *around) Stopping(product string) map[string]string { return a.w.stops.Stopping(product) }

@@ -221,7 +221,7 @@ func (a *around) Before(ctx context.Context, p journal.Product) error {
 }
 
 func (a *around) World(chain topology.Chain) promote.World {
-	return chainWorld{a.world, a.w.guards, chain.Epoch}
+	return chainWorld{a.world, a.w.guards, a.w.followers, chain.Epoch}
 }
 
 // Views asks everybody at once for a fresh look, or takes what was last heard. While

@@ -32,7 +32,7 @@ func TestSavingGoesOnBetweenTheTriesOfAStep(t *testing.T) {
 				time.Sleep(40 * time.Second)
 				return "there", ctx.Err()
 			})
-			w := chainWorld{newWorld(nil, nil, s), nil, 7}
+			w := chainWorld{newWorld(nil, nil, s), nil, nil, 7}
 			start := time.Now()
 			_, err := w.Save(t.Context(), "shop", db1, set)
 			require.ErrorIs(t, err, promote.ErrUnderway)

@@ -82,6 +82,7 @@ type Watcher struct {
 	exchange  *exchange
 	stalls    *stall.Detector
 	guards    Guards
+	followers Followers
 	dumps     DumpServices
 	stops     Stops
 
@@ -129,7 +130,7 @@ func New(cfg Config) *Watcher {
 	w.marks = marks{machine: w.machine, propose: w.Propose, together: func() bool {
 		return cfg.MarksTogether != nil && cfg.MarksTogether(cfg.Peers.Others())
 	}}
-	w.SetAgents(noAgents{}, noAgents{}, noAgents{})
+	w.SetAgents(noAgents{}, noAgents{}, noAgents{}, noAgents{})
 	w.stalls = stall.New()
 	w.probers = newProbers(cfg.ID, monitoredProbes(w.stalls, cfg.Dial), w.wake)
 	w.probers.pace.told = w.slowed

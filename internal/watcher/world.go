@@ -29,6 +29,7 @@ func newWorld(open func(topology.Server) promote.Server, publish func(context.Co
 type chainWorld struct {
 	*world
 	Guards
+	Followers
 	epoch uint64
 }
 

@@ -133,7 +133,7 @@ func (h *handler) serveWithoutAuth(r route) http.Handler {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(r.timeout + shortTimeout))
 		c := &call{request: req, writer: w, actor: actor(req), via: via(req)}
 		body, err := r.handle(ctx, c)
-		if wasRevoked(ctx) && (!isMutating(req.Method) || r.pattern == waitGuard) {
+		if wasRevoked(ctx) && (!isMutating(req.Method) || r.pattern == waitGuard || r.pattern == waitFollower) {
 			return // serveUntilRevoked answers a long poll; a change keeps its own outcome
 		}
 		if isMutating(req.Method) && (!slices.Contains(unloggedRoutes, r.pattern) || err != nil) {

@@ -76,6 +76,8 @@ var operations = map[string]operation{
 		query: map[string]string{"product": "the epochs of this product only",
 			"brief": "1: of many products, only the epochs that are not the newest"}},
 	"POST " + followwire.Path: {about: "The report of a web server.", in: followwire.Report{}, out: api.Ack{}},
+	waitFollower: {about: "A proxy waits here for announced switchovers, and says when its running work has ended.",
+		in: followwire.AnnouncementsRequest{}, out: followwire.AnnouncementsReply{}},
 	"POST /v1/rewind": {about: "What a database server cuts off its binary log before it starts.",
 		in: api.RewindRequest{}, out: api.RewindReply{}},
 	reportRestart: {about: "The guard of a database server asks for an order to restart mysqld, and has it confirmed.",

@@ -23,6 +23,7 @@ const (
 	reportBackups  = "POST /v1/products/{product}/copies"
 	reportRestore  = reportBackups + "/fill"
 	reportFollower = "POST " + wire.Path
+	waitFollower   = "POST " + wire.AnnouncementsPath
 	admitServer    = "POST /v1/products/{product}/servers/{server}/admit"
 	waitGuard      = "POST /v1/guard"
 	enrollServer   = "POST /v1/enroll/server"
@@ -32,7 +33,7 @@ const (
 
 // unloggedRoutes lists the routes that clients call so often that only failed requests are logged.
 var unloggedRoutes = []string{reportBackups, reportRestore, reportFollower, admitServer, waitGuard, enrollServer,
-	refreshHost, reportRestart}
+	refreshHost, reportRestart, waitFollower}
 
 // route is one operation of the API: who may call it, which watcher answers, and its handler.
 type route struct {
@@ -110,6 +111,7 @@ func (h *handler) routes() []route {
 		{"DELETE /v1/panel/sessions/{id}", viewers, leaderOnly, shortTimeout, h.endSession},
 		{"GET " + wire.Path, viewers, leaderOnly, shortTimeout, h.followers},
 		{reportFollower, reporters, leaderOnly, shortTimeout, h.reportFollower},
+		{waitFollower, reporters, here, wire.AnnouncementsPoll + shortTimeout, withClusterMethod(h.Control.PollAnnouncements)},
 		{"GET /v1/health", readers, leaderFirst, shortTimeout, h.health},
 		{"GET " + discoveryPath, readers, leaderFirst, shortTimeout, h.discover},
 		{"GET /v1/peer/views", peers, here, shortTimeout, h.views},

@@ -17,7 +17,7 @@ import (
 var narrowed = []string{
 	"GET /v1/status", "GET /v1/health", "GET /v1/history", "GET /v1/events", "GET /v1/plans/{id}", "GET /v1/inventory", "GET /v1/brake",
 	publish.FeedPath, "GET /v1/config/versions", "GET /v1/config/versions/{version}",
-	"GET " + wire.Path, reportFollower,
+	"GET " + wire.Path, reportFollower, waitFollower,
 	"GET /metrics", "GET " + discoveryPath, "GET /v1/openapi.json",
 	"POST /v1/panel/links", "GET /v1/panel/sessions", "DELETE /v1/panel/sessions/{id}",
 	"POST /v1/rewind", "POST /v1/hand-over", waitGuard, reportRestart, enrollServer, refreshHost,

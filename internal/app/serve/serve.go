@@ -101,7 +101,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable, Members: b, Authorities: p.authorities,
 		Installation: p.installation})
-	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops)
+	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)
 	handler := server.NewHandler(server.Config{Control: requests, Node: b, Journal: b, Members: b, Views: b, Archive: b, Now: time.Now,
 		Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates, Notifier: notifier, Peers: peers.client})
 	httpServer, listener, err := listen(cfg, p, handler)

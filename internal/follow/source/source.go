@@ -121,6 +121,14 @@ func (s *Source) Run(ctx context.Context) {
 	for name, store := range s.cfg.Stores {
 		wg.Go(func() { s.pollStore(ctx, name, store) })
 	}
+	s.ForEachEndpoint(ctx, s.pollEndpoint)
+	wg.Wait()
+}
+
+// ForEachEndpoint runs poll for each watcher, also for those that are added later, until ctx ends. The context of poll ends too when its
+// watcher is removed.
+func (s *Source) ForEachEndpoint(ctx context.Context, poll func(ctx context.Context, endpoint string)) {
+	var wg sync.WaitGroup
 	polled := map[string]context.CancelFunc{}
 	for running := true; running; running = retry.Sleep(ctx, s.cfg.Poll) {
 		present := s.Endpoints()
@@ -128,7 +136,7 @@ func (s *Source) Run(ctx context.Context) {
 			if polled[endpoint] == nil {
 				one, stop := context.WithCancel(ctx)
 				polled[endpoint] = stop
-				wg.Go(func() { s.pollEndpoint(one, endpoint) })
+				wg.Go(func() { poll(one, endpoint) })
 			}
 		}
 		for endpoint, stop := range polled {

@@ -85,7 +85,8 @@ var arrows = map[string][]string{
 	"rewind":      {"topology", "object", "mysql/errant", "api"},
 	"panel/login": {"journal", "pki", "api"},
 	"panel":       {"topology", "promote", "journal", "publish", "api", "panel/login", "backup/wire", "api/console"},
-	"test/sim":    {"topology", "promote", "journal", "publish", "watcher", "watcher/views", "api", "control", "backup", "backup/wire"},
+	"test/sim": {"topology", "promote", "journal", "publish", "watcher", "watcher/views", "api", "control", "backup", "backup/wire",
+		"follow/wire"},
 	// The wiring of the services: it may name adapters.
 	"app": {"api", "host/config", "host/textfile", "mysql", "mysql/doctor", "object", "object/s3"},
 	"app/dump": {"app", "api", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -48,6 +49,22 @@ func (v simWorld) Each(ctx context.Context, servers []topology.Server, f func(co
 
 // Publish implements promote.World.
 func (v simWorld) Publish(ctx context.Context, _ string) error { return v.x.announce(ctx) }
+
+// AnnounceSwitchover implements promote.World. The simulated clients are never held, so the invariants hold without its help.
+func (v simWorld) AnnounceSwitchover(ctx context.Context, _ string, _ uint64) string {
+	if wait := v.x.w.drainTakes; wait > 0 {
+		_ = v.Pause(ctx, wait) // the step's next call fails when ctx has ended
+	}
+	return ""
+}
+
+// drainOf returns how long a world's followers take to drain: in a quarter of the worlds one is silent, and in another it has work to end.
+func drainOf(seed uint64) time.Duration {
+	return [...]time.Duration{0, 0, 30 * time.Millisecond, wire.DrainLimit}[seed%4]
+}
+
+// WithdrawSwitchover implements promote.World.
+func (simWorld) WithdrawSwitchover(string, uint64) {}
 
 // Pause implements promote.World.
 func (v simWorld) Pause(ctx context.Context, d time.Duration) error {

@@ -35,6 +35,7 @@ type World struct {
 	policyName  string
 	unsynced    bool // no server syncs its relay log
 	maxApplyLag topology.Duration
+	drainTakes  time.Duration                // how long a switchover waits for the followers
 	beats       time.Duration                // between write probes
 	saved       [maxServers]topology.GTIDSet // errant transactions, by the server that held them
 	unread      []map[string]topology.Sighting
@@ -119,7 +120,7 @@ type Stats struct {
 }
 
 func newWorld(seed uint64, opts Options) *World {
-	w := &World{rng: rand.New(rand.NewPCG(seed, 0x6661696c6f766572)), opts: opts, hash: 14695981039346656037}
+	w := &World{rng: rand.New(rand.NewPCG(seed, 0x6661696c6f766572)), opts: opts, hash: 14695981039346656037, drainTakes: drainOf(seed)}
 	if opts.Trace {
 		w.text = &strings.Builder{}
 	}

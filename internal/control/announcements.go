@@ -1,0 +1,168 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/follow/wire"
+)
+
+// PollAnnouncements answers the long poll of a follower that can hold connections. A certificate that is bound to products hears only
+// of those.
+func (s *Service) PollAnnouncements(ctx context.Context, by Caller, ask wire.AnnouncementsRequest) (wire.AnnouncementsReply, error) {
+	if ask.ID == "" {
+		return wire.AnnouncementsReply{}, api.BadRequestf("id is missing")
+	}
+	wants := func(product string) bool { return follows(ask.Products, product) && by.Identity.Covers(product) }
+	return s.Announcements.poll(ctx, FollowerID{Name: by.Identity.Name, Host: by.From, ID: truncate(ask.ID)}, wants, ask), nil
+}
+
+// Announcements tells followers of a switchover before the master becomes read-only, so that they hold new connections and let running
+// work end. It is in memory only. Applications get fewer errors by it, and no promise of safety rests on it.
+type Announcements struct {
+	clock Clock
+
+	mu        sync.Mutex
+	number    uint64                   // of the latest announcement
+	latest    map[string]*announcement // by product
+	listeners map[FollowerID]*listener
+	announced chan struct{} // closed at the next announcement
+}
+
+// announcement is a wire.Announcement, with the followers that the switchover still waits for.
+type announcement struct {
+	wire.Announcement
+	at       time.Time
+	awaited  map[FollowerID]string // the names for people
+	answered chan struct{}         // closed when awaited has become empty
+}
+
+// listener is a follower that polls for announcements.
+type listener struct {
+	name  string
+	wants func(product string) bool
+	polls int       // the number of open polls
+	seen  time.Time // when one was open last
+}
+
+func newAnnouncements(clock Clock) *Announcements {
+	return &Announcements{clock: clock, latest: map[string]*announcement{}, listeners: map[FollowerID]*listener{},
+		announced: make(chan struct{})}
+}
+
+// AnnounceSwitchover tells the followers that the master of this epoch is about to become read-only. It returns when all of them are
+// ready, or after wire.DrainLimit, with a sentence for the history. Without followers it returns "" at once.
+func (a *Announcements) AnnounceSwitchover(ctx context.Context, product string, epoch uint64) string {
+	a.mu.Lock()
+	made := a.add(wire.Announcement{Product: product, Epoch: epoch})
+	for who, l := range a.listeners {
+		if l.wants(product) {
+			made.awaited[who] = l.name
+		}
+	}
+	told := len(made.awaited)
+	a.mu.Unlock()
+	if told == 0 {
+		return ""
+	}
+	a.clock.Await(ctx, wire.DrainLimit, func() (bool, <-chan struct{}) {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		return len(made.awaited) == 0, made.answered
+	})
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return readiness(told, slices.Sorted(maps.Values(made.awaited)), a.clock.Now().Sub(made.at))
+}
+
+// readiness says how many of the followers that were told became ready, and names the first of those that were late.
+func readiness(told int, late []string, took time.Duration) string {
+	const named = 3
+	text := fmt.Sprintf("%d of %d web servers held new connections and were idle after %s", told-len(late), told, took.Round(time.Millisecond))
+	if len(late) > named {
+		late = append(late[:named], fmt.Sprintf("%d more", len(late)-named))
+	}
+	if len(late) > 0 {
+		text += "; still busy or silent: " + strings.Join(late, ", ")
+	}
+	return text
+}
+
+// WithdrawSwitchover tells the followers that the master of this epoch stays. An earlier leader may have made the announcement.
+func (a *Announcements) WithdrawSwitchover(product string, epoch uint64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.add(wire.Announcement{Product: product, Epoch: epoch, Withdrawn: true})
+}
+
+// add makes an announcement its product's latest, and wakes the polls. The caller holds a.mu.
+func (a *Announcements) add(said wire.Announcement) *announcement {
+	now := a.clock.Now()
+	a.forget(now)
+	a.number = max(a.number+1, uint64(now.UnixMilli())) // also above those from before a restart
+	said.Number = a.number
+	made := &announcement{Announcement: said, at: now, awaited: map[FollowerID]string{}, answered: make(chan struct{})}
+	a.latest[said.Product] = made
+	close(a.announced)
+	a.announced = make(chan struct{})
+	return made
+}
+
+// forget drops the announcements that are over and the followers that poll no more. The caller holds a.mu.
+func (a *Announcements) forget(now time.Time) {
+	maps.DeleteFunc(a.latest, func(_ string, made *announcement) bool { return now.Sub(made.at).Abs() >= wire.HoldLimit })
+	maps.DeleteFunc(a.listeners, func(_ FollowerID, l *listener) bool { return l.polls == 0 && now.Sub(l.seen).Abs() >= betweenPolls })
+}
+
+// poll records for which announcements a follower is ready, and waits up to wire.AnnouncementsPoll for a new one that it wants.
+func (a *Announcements) poll(ctx context.Context, who FollowerID, wants func(string) bool,
+	ask wire.AnnouncementsRequest) (reply wire.AnnouncementsReply) {
+	a.mu.Lock()
+	l := a.listeners[who]
+	if l == nil {
+		a.forget(a.clock.Now())
+		l = &listener{}
+		a.listeners[who] = l
+	}
+	l.name, l.wants = cmp.Or(truncate(ask.Machine), who.Host), wants
+	l.polls++
+	for _, made := range a.latest {
+		if _, awaited := made.awaited[who]; awaited && slices.Contains(ask.Ready, made.Number) {
+			if delete(made.awaited, who); len(made.awaited) == 0 {
+				close(made.answered)
+			}
+		}
+	}
+	a.mu.Unlock()
+	a.clock.Await(ctx, wire.AnnouncementsPoll, func() (bool, <-chan struct{}) {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		reply.Announcements = a.after(ask.After, wants)
+		return len(reply.Announcements) > 0, a.announced
+	})
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	l.polls--
+	l.seen = a.clock.Now()
+	return reply
+}
+
+// after returns the wanted announcements that are newer than this number and not over, oldest first. The caller holds a.mu.
+func (a *Announcements) after(number uint64, wants func(string) bool) (news []wire.Announcement) {
+	for product, made := range a.latest {
+		if age := a.clock.Now().Sub(made.at).Abs(); made.Number > number && age < wire.HoldLimit && wants(product) {
+			said := made.Announcement
+			said.DrainMs, said.HoldMs = max(wire.DrainLimit-age, 0).Milliseconds(), (wire.HoldLimit - age).Milliseconds()
+			news = append(news, said)
+		}
+	}
+	slices.SortFunc(news, func(x, y wire.Announcement) int { return cmp.Compare(x.Number, y.Number) })
+	return news
+}

@@ -1,0 +1,156 @@
+package follow
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/follow/source"
+	"github.com/failoverd/failoverd/internal/follow/wire"
+	"github.com/failoverd/failoverd/internal/host/retry"
+)
+
+const (
+	// quickDrain is how long the next poll waits for running work to end. A poll that is broken off to say "ready" costs a new connection.
+	quickDrain = 50 * time.Millisecond
+	// unknownRouteRest is how long a watcher is left alone that makes no announcements, as those of older releases.
+	unknownRouteRest = 30 * time.Second
+	// maxAnnouncements limits the size of an answer, in bytes.
+	maxAnnouncements = 1 << 20
+)
+
+// errNoAnnouncements means that a watcher answered, and refused the request for announcements or does not know it.
+var errNoAnnouncements = errors.New("the watcher makes no announcements to this follower")
+
+// listenForSwitchovers obeys the announcements of all watchers until ctx ends, and returns when nothing is held any more.
+func listenForSwitchovers(ctx context.Context, cfg Config, configs *source.Source, h *holds) {
+	defer h.wait()
+	id, machine := identity(cfg)
+	configs.ForEachEndpoint(ctx, func(ctx context.Context, endpoint string) {
+		l := &listener{client: configs.Client(), url: strings.TrimSuffix(endpoint, "/") + wire.AnnouncementsPath, holds: h,
+			ask: wire.AnnouncementsRequest{ID: id, Machine: machine, Products: cfg.Products}, ready: map[string]uint64{},
+			becameReady: make(chan wire.Announcement)}
+		l.run(ctx)
+	})
+}
+
+// listener polls one watcher for announcements, and tells it for which of them this web server is ready.
+type listener struct {
+	client      *http.Client
+	url         string
+	holds       *holds
+	ask         wire.AnnouncementsRequest
+	ready       map[string]uint64 // by product: the number of the latest announcement for which it is ready
+	becameReady chan wire.Announcement
+	heard       time.Time // of the latest announcement
+}
+
+// run polls until ctx ends. A hold outlasts a watcher that fails: the next leader goes on with the switchover.
+func (l *listener) run(ctx context.Context) {
+	var backoff time.Duration
+	for ctx.Err() == nil {
+		began := time.Now()
+		news, interrupted, err := l.poll(ctx)
+		switch {
+		case interrupted:
+		case errors.Is(err, errNoAnnouncements):
+			l.holds.logger.Debug("switchovers are not announced", "endpoint", l.url, "error", err, "again", unknownRouteRest)
+			retry.Sleep(ctx, retry.Jitter(unknownRouteRest))
+		case err != nil || len(news) == 0 && time.Since(began) < wire.AnnouncementsPoll/2: // the source of configs logs a failing watcher
+			if time.Since(l.heard) > wire.HoldLimit { // it may have restarted, with a clock that was set back
+				l.ask.After = 0
+			}
+			backoff = retry.Backoff{First: 100 * time.Millisecond, Max: 2 * time.Second}.Next(backoff)
+			retry.Sleep(ctx, retry.Jitter(backoff))
+		default:
+			backoff = 0
+			l.obey(ctx, news)
+		}
+	}
+}
+
+// obey begins the holds, and gives them quickDrain to become ready.
+func (l *listener) obey(ctx context.Context, news []wire.Announcement) {
+	for _, a := range news {
+		l.ask.After, l.heard = max(l.ask.After, a.Number), time.Now()
+		ready := l.holds.obey(ctx, a)
+		go func() {
+			<-ready
+			select {
+			case l.becameReady <- a:
+			case <-ctx.Done():
+			}
+		}()
+	}
+	limit := time.After(quickDrain)
+	for range news {
+		select {
+		case a := <-l.becameReady:
+			l.noteReady(a)
+		case <-limit:
+			return
+		}
+	}
+}
+
+func (l *listener) noteReady(a wire.Announcement) {
+	l.ready[a.Product] = max(l.ready[a.Product], a.Number)
+}
+
+// poll waits for the watcher's next announcements. It is interrupted when there is something to tell the watcher.
+func (l *listener) poll(ctx context.Context) (news []wire.Announcement, interrupted bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, wire.AnnouncementsPoll+tellTimeout)
+	defer cancel()
+	ask := l.ask
+	ask.Ready = slices.Sorted(maps.Values(l.ready))
+	answered := make(chan struct{})
+	go func() {
+		defer close(answered)
+		news, err = l.post(ctx, ask)
+	}()
+	select {
+	case <-answered:
+		return news, false, err
+	case a := <-l.becameReady:
+		l.noteReady(a)
+		cancel()
+		<-answered
+		return nil, true, nil // the next poll gets the same news
+	}
+}
+
+func (l *listener) post(ctx context.Context, ask wire.AnnouncementsRequest) ([]wire.Announcement, error) {
+	body, err := json.Marshal(ask)
+	if err != nil {
+		return nil, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, l.url, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	response, err := l.client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if body, err = io.ReadAll(io.LimitReader(response.Body, maxAnnouncements)); err != nil {
+		return nil, err
+	}
+	if response.StatusCode >= http.StatusInternalServerError {
+		return nil, errors.New("answered " + response.Status)
+	}
+	var reply wire.AnnouncementsReply
+	if response.StatusCode != http.StatusOK || json.Unmarshal(body, &reply) != nil {
+		return nil, fmt.Errorf("%w: it answered %s", errNoAnnouncements, response.Status)
+	}
+	return reply.Announcements, nil
+}

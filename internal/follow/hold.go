@@ -1,0 +1,120 @@
+package follow
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/failoverd/failoverd/internal/follow/wire"
+	"github.com/failoverd/failoverd/internal/publish"
+)
+
+// Holder is a proxy or a Sink that can keep a product's clients waiting during an announced switchover.
+type Holder interface {
+	// Hold keeps new work from the product's writer in d, and returns when the running work has ended or ctx ends. The hold lasts until
+	// release is called, also if Hold returns an error; release is nil only if nothing is held. Release comes after the new config was
+	// applied, or when the switchover was withdrawn or took too long. Configs are applied, and other products held, at the same time.
+	Hold(ctx context.Context, d *publish.Document, product string) (release func(context.Context) error, err error)
+}
+
+// releaseTimeout limits one call of a Holder's release.
+const releaseTimeout = 2 * time.Second
+
+// holds begins and ends the holds of all Holders. A product has one hold at a time.
+type holds struct {
+	holders map[string]Holder // by the target's name
+	running *running
+	logger  hclog.Logger
+
+	mu     sync.Mutex
+	latest map[string]*hold // by product
+}
+
+// hold is what one announcement causes.
+type hold struct {
+	end   context.CancelFunc
+	ready chan struct{} // closed when no Holder waits for running work any more
+	over  chan struct{} // closed when all Holders have released
+}
+
+// obey ends the product's present hold and, unless the announcement is withdrawn, begins the next. It does not wait. The returned channel
+// is closed when the switchover need not wait for this web server any more.
+func (h *holds) obey(ctx context.Context, a wire.Announcement) (ready <-chan struct{}) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	before := h.latest[a.Product]
+	if before != nil {
+		before.end()
+	}
+	drainEnds := time.Now().Add(min(time.Duration(a.DrainMs)*time.Millisecond, wire.HoldLimit))
+	ctx, end := context.WithTimeout(ctx, min(time.Duration(a.HoldMs)*time.Millisecond, wire.HoldLimit))
+	next := &hold{end: end, ready: make(chan struct{}), over: make(chan struct{})}
+	h.latest[a.Product] = next
+	go func() {
+		defer close(next.over)
+		defer end()
+		if before != nil {
+			<-before.over
+		}
+		var draining, holding sync.WaitGroup
+		for target, holder := range h.holders {
+			if head := h.running.headOf(target); !a.Withdrawn && head != nil && concerns(a, head.Document) {
+				draining.Add(1)
+				holding.Go(func() { h.hold(ctx, target, holder, head.Document, a, drainEnds, draining.Done) })
+			}
+		}
+		draining.Wait()
+		close(next.ready)
+		holding.Wait()
+	}()
+	return next.ready
+}
+
+// concerns says whether the config still leads to the master that hands over, or to an earlier one.
+func concerns(a wire.Announcement, d *publish.Document) bool {
+	p, published := d.Products[a.Product]
+	return published && p.Epoch <= a.Epoch
+}
+
+// hold has one Holder hold until its target runs on a later epoch or ctx ends. It calls drained when the wait for running work is over.
+func (h *holds) hold(ctx context.Context, target string, holder Holder, d *publish.Document, a wire.Announcement, drainEnds time.Time,
+	drained func()) {
+	logger, began := h.logger.With("target", target, "product", a.Product), time.Now()
+	held, moved := context.WithCancel(ctx)
+	defer moved()
+	go func() {
+		h.running.await(held, target, func(d *publish.Document) bool { return !concerns(a, d) })
+		moved()
+	}()
+	draining, cancel := context.WithDeadline(held, drainEnds)
+	release, err := holder.Hold(draining, d, a.Product)
+	cancel()
+	drained()
+	if err != nil {
+		logger.Warn("not idle before the switchover: clients may see errors", "error", err)
+	}
+	if release == nil {
+		return
+	}
+	idleAfter := time.Since(began)
+	<-held.Done()
+	releasing, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
+	defer cancel()
+	if err := release(releasing); err != nil {
+		logger.Error("held connections not released", "error", err)
+		return
+	}
+	logger.Info("connections held for a switchover", "drained", idleAfter.Round(time.Millisecond), "held",
+		time.Since(began).Round(time.Millisecond), "moved", !concerns(a, h.running.headOf(target).Document))
+}
+
+// wait returns when all holds are over. They end with the context that they were begun with.
+func (h *holds) wait() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, one := range h.latest {
+		<-one.over
+	}
+}
