@@ -28,7 +28,7 @@ func (l *listed) Look(context.Context) (topology.Facts, error) {
 }
 
 type listing struct {
-	World
+	unheard
 	servers map[string]*listed
 }
 

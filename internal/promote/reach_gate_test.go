@@ -13,7 +13,7 @@ import (
 
 // replaced is a world in which one order to copy may be given.
 type replaced struct {
-	World
+	unheard
 	servers map[string]*copied
 }
 
