@@ -1,0 +1,95 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Presence says whether a watcher answers the one that made a Status.
+type Presence string
+
+// The values of Presence. Only the leader hears all watchers; for any other watcher most are PresenceUnknown.
+const (
+	PresenceAnswers Presence = "answers"
+	PresenceSilent  Presence = "silent"
+	PresenceUnknown Presence = "unknown"
+)
+
+// silentAfter is the silence from which a watcher counts as away. The leader hears each one about ten times a second.
+const silentAfter = 3 * time.Second
+
+// PresenceOf says whether the member w answers. A member that the leader has never heard is silent.
+func (s Status) PresenceOf(w Watcher) Presence {
+	switch {
+	case w.ID == s.Watcher, w.LastContactMs >= 0 && w.LastContactMs < silentAfter.Milliseconds():
+		return PresenceAnswers
+	case s.Leads || w.LastContactMs >= 0:
+		return PresenceSilent
+	}
+	return PresenceUnknown
+}
+
+// Answering lists the IDs of the voting watchers by their Presence.
+type Answering struct {
+	// SeenBy is the watcher whose knowledge this is.
+	SeenBy  string   `json:"seenBy"`
+	Answer  []string `json:"answer"`
+	Silent  []string `json:"silent"`
+	Unknown []string `json:"unknown"`
+}
+
+// Answering says which voting watchers answer. It also works on the status from a watcher of an earlier release.
+func (s Status) Answering() Answering {
+	with := func(p Presence) []string {
+		ids := []string{}
+		for _, w := range s.Watchers {
+			if w.Voter && s.PresenceOf(w) == p {
+				ids = append(ids, w.ID)
+			}
+		}
+		slices.Sort(ids)
+		return ids
+	}
+	return Answering{SeenBy: s.Watcher, Answer: with(PresenceAnswers), Silent: with(PresenceSilent), Unknown: with(PresenceUnknown)}
+}
+
+// Voters returns the number of voting watchers.
+func (a Answering) Voters() int { return len(a.Answer) + len(a.Silent) + len(a.Unknown) }
+
+// All reports whether every voting watcher is known to answer.
+func (a Answering) All() bool { return len(a.Answer) > 0 && len(a.Answer) == a.Voters() }
+
+// Majority reports whether enough watchers are known to answer to elect a leader.
+func (a Answering) Majority() bool { return len(a.Answer) > a.Voters()/2 }
+
+// String returns "2 of 3 watchers answer", or "at least 2 of 3 watchers answer" while some are unknown.
+func (a Answering) String() string {
+	text := fmt.Sprintf("%d of %d watchers answer", len(a.Answer), a.Voters())
+	if a.Voters() == 1 {
+		text = fmt.Sprintf("%d of 1 watcher answers", len(a.Answer))
+	}
+	if len(a.Unknown) > 0 {
+		return "at least " + text
+	}
+	return text
+}
+
+// Missing names the watchers that are not known to answer, as in "w3 does not answer". It is empty if all answer.
+func (a Answering) Missing() string {
+	verb := func(ids []string, one, several string) string {
+		if len(ids) == 1 {
+			return ids[0] + " " + one
+		}
+		return strings.Join(ids, ", ") + " " + several
+	}
+	var parts []string
+	if len(a.Silent) > 0 {
+		parts = append(parts, verb(a.Silent, "does not answer", "do not answer"))
+	}
+	if len(a.Unknown) > 0 {
+		parts = append(parts, a.SeenBy+" does not lead and cannot tell whether "+verb(a.Unknown, "answers", "answer"))
+	}
+	return strings.Join(parts, "; ")
+}
