@@ -7,30 +7,19 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/follow/source"
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
 // movesWriter says whether a web server must have the next document at once: some product's writer or epoch is
 // another, or a product came or went.
 func movesWriter(last, next *publish.Document) bool {
-	if len(last.Products) != len(next.Products) {
-		return true
-	}
-	for name, now := range next.Products {
-		before, known := last.Products[name]
-		if !known || before.Epoch != now.Epoch || (before.Writer == nil) != (now.Writer == nil) || now.Writer != nil &&
-			*before.Writer != *now.Writer {
-			return true
-		}
-	}
-	return false
+	return len(last.Products) != len(next.Products) || len(movedWriters(last, next)) > 0
 }
 
 // settled waits until nothing has changed for the target's delay, and returns the newest document. While a chain is
 // repaired, readers come and go: one reload is enough for all of that. It waits for nothing when a writer moved
 // since the last document that was applied, and never longer than maxDelay.
-func (t *target) settled(ctx context.Context, configs *source.Source, head *publish.Head) (*publish.Head, error) {
+func (t *target) settled(ctx context.Context, configs feed, head *publish.Head) (*publish.Head, error) {
 	end := time.Now().Add(maxDelay)
 	for t.applied != nil && t.applied != head && !movesWriter(t.applied.Document, head.Document) {
 		next, err := nextWithin(ctx, configs, head, min(t.delay, time.Until(end)))
@@ -44,7 +33,7 @@ func (t *target) settled(ctx context.Context, configs *source.Source, head *publ
 
 // nextWithin waits for a document other than after, and returns after itself when there is none in time. A pause of 0
 // has no end. The error is the context's.
-func nextWithin(ctx context.Context, configs *source.Source, after *publish.Head, pause time.Duration) (*publish.Head, error) {
+func nextWithin(ctx context.Context, configs feed, after *publish.Head, pause time.Duration) (*publish.Head, error) {
 	wait, cancel := ctx, context.CancelFunc(func() {})
 	if pause != 0 {
 		wait, cancel = context.WithTimeout(ctx, pause)

@@ -142,13 +142,17 @@ func RunOnce(ctx context.Context, cfg Config, logger hclog.Logger) error {
 // follow keeps one target at the newest document. Targets wait for nothing of
 // each other, so a reload that hangs delays only its own.
 func follow(ctx context.Context, configs *source.Source, t *target, logger hclog.Logger) {
+	if _, sink := t.sink(); sink != nil {
+		(&tender{target: t, sink: sink, configs: configs, logger: logger}).run(ctx)
+		return
+	}
 	backoff := retryMin
 	head, err := configs.Next(ctx, nil)
 	for err == nil {
 		if head, err = t.settled(ctx, configs, head); err != nil {
 			return
 		}
-		pause := t.again()
+		var pause time.Duration // a file is not looked at again
 		applyErr := applyAndRecord(ctx, t, head, logger)
 		if applyErr != nil {
 			logger.Warn("config not applied", "version", head.Document.Version, "retry", backoff, "error", applyErr)
@@ -156,7 +160,7 @@ func follow(ctx context.Context, configs *source.Source, t *target, logger hclog
 		}
 		last := head
 		if head, err = nextWithin(ctx, configs, last, pause); applyErr != nil && head == last {
-			backoff = retry.Backoff{First: retryMin, Max: t.longestRetry()}.Next(backoff)
+			backoff = retry.Backoff{First: retryMin, Max: retryMax}.Next(backoff)
 		} else {
 			backoff = retryMin
 		}
@@ -166,16 +170,23 @@ func follow(ctx context.Context, configs *source.Source, t *target, logger hclog
 func applyAndRecord(ctx context.Context, t *target, head *publish.Head, logger hclog.Logger) error {
 	start := time.Now()
 	changes, err := t.apply(ctx, head)
+	return t.record(head, time.Since(start), changes, err, logger)
+}
+
+// record tells the reports, the state file and the log how the target was brought to head. It returns err with the target's name.
+func (t *target) record(head *publish.Head, took time.Duration, changes []string, err error, logger hclog.Logger) error {
 	if err == nil && t.applied == head && len(changes) == 0 {
 		return nil // it was only looked at again
 	}
-	took := time.Since(start)
 	if t.running != nil {
 		t.running.note(t.name(), head, took, len(changes) > 0, err, time.Now())
 	}
 	t.state.record(t.name(), head, err)
 	if err != nil {
 		t.applied = nil
+		if len(changes) > 0 {
+			logger.Info("config applied in part", "version", head.Document.Version, "changes", strings.Join(changes, "; "))
+		}
 		return fmt.Errorf("target %s: %w", t.name(), err)
 	}
 	t.applied = head

@@ -23,6 +23,7 @@ type running struct {
 
 	mu       sync.Mutex
 	on       map[string]*publish.Head // by target
+	serves   map[string]*publish.Head // by target: the config whose writers it has, also while some product fails
 	all      *publish.Head            // what all run on: the oldest of them; nil until each has one
 	moved    map[string]time.Time     // since when they run on a product's epoch
 	reload   *wire.Reload
@@ -32,7 +33,7 @@ type running struct {
 
 func newRunning(targets []string) *running {
 	return &running{targets: targets, news: make(chan struct{}, 1), on: map[string]*publish.Head{}, moved: map[string]time.Time{},
-		changed: make(chan struct{})}
+		serves: map[string]*publish.Head{}, changed: make(chan struct{})}
 }
 
 // note takes down how a target was brought to a document.
@@ -50,8 +51,7 @@ func (r *running) note(target string, head *publish.Head, took time.Duration, ch
 	if err == nil {
 		r.on[target] = head
 		r.move(now)
-		close(r.changed)
-		r.changed = make(chan struct{})
+		r.serve(target, head)
 	}
 	select {
 	case r.news <- struct{}{}:
@@ -59,18 +59,31 @@ func (r *running) note(target string, head *publish.Head, took time.Duration, ch
 	}
 }
 
+// reached takes down that a sink was given the writers of a config. Holds go by that, so one failing product keeps no other held.
+func (r *running) reached(target string, head *publish.Head) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.serve(target, head)
+}
+
+func (r *running) serve(target string, head *publish.Head) {
+	r.serves[target] = head
+	close(r.changed)
+	r.changed = make(chan struct{})
+}
+
 // headOf returns the document that a target runs on, nil while it has none.
 func (r *running) headOf(target string) *publish.Head {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.on[target]
+	return r.serves[target]
 }
 
 // await returns when a target runs on a document that fits, or when ctx ends.
 func (r *running) await(ctx context.Context, target string, fits func(*publish.Document) bool) {
 	for {
 		r.mu.Lock()
-		head, changed := r.on[target], r.changed
+		head, changed := r.serves[target], r.changed
 		r.mu.Unlock()
 		if head != nil && fits(head.Document) {
 			return

@@ -23,6 +23,14 @@ type Sink interface {
 	Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error)
 }
 
+// Mover is a Sink that can bring some of its products up to date without comparing all. It is given moved writers first, and the
+// context of its Sync ends when a config moves a writer. Move and Sync are never called at the same time.
+type Mover interface {
+	// Move is Sync for the named products. It skips those that are not its own. It is not interrupted, so it does not wait long for one
+	// product's trouble: a Sync follows.
+	Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error)
+}
+
 // lookAgain is how often a sink is compared with the last config: its program may have been restarted, or
 // somebody may have changed it.
 const lookAgain = 10 * time.Second

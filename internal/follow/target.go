@@ -40,24 +40,13 @@ func (t *target) timeout() time.Duration {
 	return t.Timeout
 }
 
-// again is how soon the target is looked at again when there is no news; 0 is never.
+// again is how soon the target's sink is looked at again when there is no news.
 func (t *target) again() time.Duration {
 	_, sink := t.sink()
 	if f, ok := sink.(forgetful); ok {
 		return f.LookAgain()
 	}
-	if sink != nil {
-		return lookAgain
-	}
-	return 0
-}
-
-// longestRetry bounds the pause after failures. A program that was away is told soon after it is back.
-func (t *target) longestRetry() time.Duration {
-	if _, sink := t.sink(); sink != nil {
-		return lookAgain
-	}
-	return retryMax
+	return lookAgain
 }
 
 // apply brings the target to the document and says what it changed. Once begun, only timeouts end it, not ctx.

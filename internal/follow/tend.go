@@ -1,0 +1,139 @@
+package follow
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/publish"
+)
+
+// feed is where the next config comes from: a *source.Source.
+type feed interface {
+	Next(ctx context.Context, after *publish.Head) (*publish.Head, error)
+}
+
+// tender keeps one sink at the newest config.
+type tender struct {
+	*target
+	sink    Sink
+	configs feed
+	logger  hclog.Logger
+
+	visited *publish.Head // the config of the last visit, whatever became of that
+	urgent  []string      // the products whose writer has moved and that the sink is not known to have, newest first
+}
+
+// run visits the sink for each new config, and again and again without one, until ctx ends. A visit under way is finished first.
+func (t *tender) run(ctx context.Context) {
+	var backoff time.Duration
+	var failed *publish.Head // the config of the last failure that was told, nil after a success
+	var told time.Time
+	head, err := t.configs.Next(ctx, nil)
+	for err == nil {
+		if head, err = t.settled(ctx, t.configs, head); err != nil {
+			return
+		}
+		began, pause := time.Now(), t.again()
+		changes, failure := t.visit(ctx, head)
+		head = t.visited
+		if failure == nil || failed != head {
+			backoff, failed = 0, nil
+		}
+		if failure != nil {
+			// The other products are compared as often as ever, and a program that was away is told soon after it is back.
+			backoff = retry.Backoff{First: retryMin, Max: min(lookAgain, pause)}.Next(backoff)
+			pause = backoff
+		}
+		if failed == nil || len(changes) > 0 || time.Since(told) >= lookAgain {
+			if failure = t.record(head, time.Since(began), changes, failure, t.logger); failure != nil {
+				t.logger.Warn("config not applied", "version", head.Document.Version, "retry", pause, "error", failure)
+				failed, told = head, time.Now()
+			}
+		}
+		head, err = nextWithin(ctx, t.configs, head, pause)
+	}
+}
+
+// visit brings the sink to head, or to a later config that moves a writer. Its result is that of t.visited.
+func (t *tender) visit(ctx context.Context, head *publish.Head) (changes []string, err error) {
+	mover, can := t.sink.(Mover)
+	if !can {
+		t.visited = head
+		defer t.running.reached(t.name(), head)
+		return t.sync(ctx, t.sink, head)
+	}
+	for {
+		changes = append(changes, t.move(ctx, mover, head)...)
+		more, newer, err := t.compare(ctx, head)
+		changes = append(changes, more...)
+		if newer == nil {
+			t.urgent = nil
+			t.running.reached(t.name(), head)
+			return changes, err
+		}
+		head = newer
+	}
+}
+
+// move gives the sink the writers that have moved since the last visit. What fails is left to the comparison that follows.
+func (t *tender) move(ctx context.Context, mover Mover, head *publish.Head) (changes []string) {
+	if t.visited != nil {
+		moved := movedWriters(t.visited.Document, head.Document)
+		t.urgent = append(moved, slices.DeleteFunc(t.urgent, func(name string) bool { return slices.Contains(moved, name) })...)
+	}
+	t.visited = head
+	if len(t.urgent) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout())
+	defer cancel()
+	changes, err := mover.Move(ctx, head.Document, t.urgent)
+	if err != nil {
+		t.logger.Debug("writers not moved at the first try", "products", t.urgent, "error", err)
+		return changes
+	}
+	t.urgent = nil
+	t.running.reached(t.name(), head)
+	return changes
+}
+
+// compare brings all products to head. It gives way to a config that moves a writer, and returns that as newer.
+func (t *tender) compare(ctx context.Context, head *publish.Head) (changes []string, newer *publish.Head, err error) {
+	comparing, giveWay := context.WithTimeout(context.WithoutCancel(ctx), t.timeout())
+	watching, stop := context.WithCancel(ctx)
+	found := make(chan *publish.Head, 1)
+	go func() {
+		defer close(found)
+		for next, err := t.configs.Next(watching, head); err == nil; next, err = t.configs.Next(watching, next) {
+			if len(movedWriters(head.Document, next.Document)) > 0 {
+				found <- next
+				giveWay()
+				return
+			}
+		}
+	}()
+	changes, err = t.sink.Sync(comparing, head.Document, false)
+	giveWay()
+	stop()
+	if newer = <-found; err == nil { // it was done in time
+		newer = nil
+	}
+	return changes, newer, err
+}
+
+// movedWriters returns the products of next that are new, or have another writer or epoch than in last.
+func movedWriters(last, next *publish.Document) (products []string) {
+	for name, now := range next.Products {
+		before, known := last.Products[name]
+		if !known || before.Epoch != now.Epoch || (before.Writer == nil) != (now.Writer == nil) || now.Writer != nil &&
+			*before.Writer != *now.Writer {
+			products = append(products, name)
+		}
+	}
+	slices.Sort(products)
+	return products
+}
