@@ -14,6 +14,8 @@ import (
 type Explanation struct {
 	Product string           `json:"product"`
 	Verdict topology.Verdict `json:"verdict"`
+	// Summary is nil from a watcher of an earlier release.
+	Summary *Summary `json:"summary,omitempty"`
 	// MayAct is true when failoverd may act by itself. Otherwise Why has the reason.
 	MayAct   bool              `json:"mayAct"`
 	Why      string            `json:"why,omitempty"`

@@ -6,6 +6,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -51,6 +52,9 @@ type Head struct {
 	KeyID string `json:"keyId,omitempty"`
 }
 
+// Summary says what happened to a product, whether writes work, whether anything was lost and what to do.
+type Summary = summary.Summary
+
 // Product is the status of one product: a database and the replica set that serves it.
 type Product struct {
 	Name   string          `json:"name"`
@@ -58,6 +62,8 @@ type Product struct {
 	Pause  *topology.Pause `json:"pause,omitempty"` // nil unless the product is paused now
 	Epoch  uint64          `json:"epoch"`
 	Policy topology.Policy `json:"policy"`
+	// Summary is nil from a watcher of an earlier release.
+	Summary *Summary `json:"summary,omitempty"`
 	// Ackers are the semi-sync replicas. Acks is how many of them must acknowledge each commit, 0 without semi-sync.
 	Ackers  []string         `json:"ackers"`
 	Acks    int              `json:"acks"`

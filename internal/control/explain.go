@@ -39,6 +39,7 @@ func (s *Service) Explain(ctx context.Context, name string) (api.Explanation, er
 	}
 	assessment := live.Case.Digest()
 	e.Fitness, e.Verdict = fitnessOf(assessment), assessment.Headline(e.Verdict, e.Waiting)
+	e.Summary = s.summaryOf(live, assessment, p.Open)
 	if e.Views == nil {
 		e.Views = []topology.View{}
 	}
@@ -46,6 +47,16 @@ func (s *Service) Explain(ctx context.Context, name string) (api.Explanation, er
 		e.Ackers = []string{}
 	}
 	return e, nil
+}
+
+// summaryOf returns the summary that the status would have with these probes.
+func (s *Service) summaryOf(live Live, assessment *topology.Assessment, open *promote.Progress) *api.Summary {
+	now, p := s.clock.Now(), productOf(live, assessment, open)
+	watchers := api.Status{Watcher: s.cluster.ID(), Leads: s.cluster.IsLeader(), Watchers: s.cluster.Watchers()}
+	if watchers.Leads {
+		p.Copies = s.DumpServices.BackupStatus(p.Name, now)
+	}
+	return newSummarizer(s.watcher.State(), watchers, now).of(p, assessment)
 }
 
 // needsManualFailover reports whether the master is lost and the failover is blocked, not allowed or waiting for a server.

@@ -14,7 +14,7 @@ import (
 func (s *Service) History(by Caller, product string, n int) ([]journal.Entry, error) {
 	state := s.stateFor(by)
 	entries, own := []journal.Entry{}, 0
-	for _, e := range state.History {
+	for _, e := range slices.Concat(state.Earlier, state.History) {
 		if product == "" || e.Product == product || e.Product == "" { // an entry without a product concerns all
 			entries = append(entries, e)
 		}
@@ -58,7 +58,7 @@ func planState(state *journal.State, id uint64) (api.PlanState, error) {
 			return api.PlanState{Open: open}, nil
 		}
 	}
-	for _, entry := range slices.Backward(state.History) {
+	for _, entry := range slices.Backward(slices.Concat(state.Earlier, state.History)) {
 		if entry.Plan == id {
 			return api.PlanState{Outcome: &entry}, nil
 		}

@@ -37,8 +37,9 @@ func (s *Service) stateFor(by Caller) *journal.State {
 	if !by.isBound() {
 		return state
 	}
+	hidden := func(e journal.Entry) bool { return !by.Sees(e.Product) }
 	return &journal.State{Products: seenOf(by, state.Products), Plans: state.Plans,
-		History: slices.DeleteFunc(slices.Clone(state.History), func(e journal.Entry) bool { return !by.Sees(e.Product) })}
+		History: slices.DeleteFunc(slices.Clone(state.History), hidden), Earlier: slices.DeleteFunc(slices.Clone(state.Earlier), hidden)}
 }
 
 // StatusFor is Status without what the caller may not see.

@@ -49,6 +49,7 @@ func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
 	}
 	names := state.Names()
 	out.Total = len(names)
+	summaries := newSummarizer(state, out, now)
 	for _, name := range names {
 		if !wanted.MatchesName(name) {
 			continue
@@ -58,7 +59,8 @@ func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
 			live = Live{Case: topology.Case{Chain: state.Products[name].Chain, Watchers: len(out.Watchers), Now: now},
 				Verdict: topology.Verdict{Rule: "unknown", Action: topology.None, Why: err.Error()}}
 		}
-		p := productOf(live, state.Products[name].Open)
+		assessment := live.Case.Digest()
+		p := productOf(live, assessment, state.Products[name].Open)
 		p.Scheduled, p.Verification = state.Products[name].Scheduled, comparisonOf(state.Products[name].Verification)
 		p.Rolling = s.unfinishedRolling(state.Products[name], live)
 		if out.Leads { // a watcher that led before has old reports
@@ -72,14 +74,15 @@ func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
 			out.More = true
 			break
 		}
+		p.Summary = summaries.of(p, assessment)
 		out.Products = append(out.Products, p)
 	}
 	return out
 }
 
 // productOf builds the status of one product from what the watchers see now (live) and its open plan, which is nil if there is none.
-func productOf(live Live, open *promote.Progress) api.Product {
-	chain, assessment := live.Case.Chain, live.Case.Digest()
+func productOf(live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
+	chain := live.Case.Chain
 	p := api.Product{Name: chain.Product, Mode: chain.Mode, Epoch: chain.Epoch, Policy: chain.Policy, Ackers: chain.Ackers,
 		Acks:    chain.AcksAtMaster(),
 		Verdict: live.Verdict, Would: live.Would, Waiting: live.Waiting, Underway: live.Underway, Open: open, Last: chain.Last,

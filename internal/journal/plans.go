@@ -259,17 +259,10 @@ func (p *Product) promoted(after topology.Chain, at time.Time) {
 
 // close ends the open plan. end has its result; the rest of the entry is the plan's.
 func (s *State) close(index uint64, p *Product, at time.Time, end Entry) {
-	plan := p.Open.Plan
-	phases := append([]promote.Note(nil), p.Open.Notes...)
-	for i := range phases {
-		// the history is for people
-		phases[i].HighWater, phases[i].Errant, phases[i].Burned, phases[i].Cut = topology.GTIDSet{}, topology.GTIDSet{}, topology.GTIDSet{},
-			topology.GTIDSet{}
-	}
-	s.record(Entry{ID: index, At: at, Product: plan.Product, What: string(plan.Kind), Result: end.Result, Outcome: end.Outcome,
-		GaveWay: end.GaveWay, Actor: plan.Actor, Via: plan.Via, Why: plan.Why,
-		Epoch: p.Chain.Epoch, Plan: plan.ID, From: plan.From, To: plan.Target, Seen: plan.Seen, Loss: plan.Loss,
-		Ms: max(0, at.Sub(p.OpenedAt).Milliseconds()), Phases: phases, Hooks: p.Hooks})
+	e := p.OpenEntry()
+	e.ID, e.At, e.Result, e.Outcome, e.GaveWay = index, at, end.Result, end.Outcome, end.GaveWay
+	e.Ms = max(0, at.Sub(p.OpenedAt).Milliseconds())
+	s.record(*e)
 	s.rollingPlanEnded(index, p, at, end)
 	p.Open, p.OpenedAt, p.Hooks = nil, time.Time{}, nil
 }

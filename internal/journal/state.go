@@ -25,6 +25,8 @@ type State struct {
 	Brake *Brake `json:"brake,omitempty"`
 	// History has the latest entries of all products, oldest first.
 	History []Entry `json:"history"`
+	// Earlier has entries that have left History and that a summary may still need, oldest first.
+	Earlier []Entry `json:"earlier,omitempty"`
 	// Links and Sessions are those of people who use the panel.
 	Links    []Link    `json:"links,omitempty"`
 	Sessions []Session `json:"sessions,omitempty"`
@@ -100,6 +102,14 @@ type Entry struct {
 	Moved *Moved `json:"moved,omitempty"`
 	// Loss is what a person accepted to lose, nil when it was nothing.
 	Loss *promote.Loss `json:"loss,omitempty"`
+	// Purpose tells the plan from others of its kind.
+	Purpose promote.Purpose `json:"purpose,omitempty"`
+	// Protection says whether the chain was protected when the master of a failover failed, nil when that was not recorded. Missing is
+	// what that master was seen to have committed and the next one lacks.
+	Protection *topology.LastProtection `json:"protection,omitempty"`
+	Missing    topology.GTIDSet         `json:"missing,omitzero"`
+	// Returned is the server that the plan took back into rotation.
+	Returned string `json:"returned,omitempty"`
 	// Ms is how long it took, in milliseconds; Phases are its steps.
 	Ms     int64          `json:"ms,omitempty"`
 	Phases []promote.Note `json:"phases,omitempty"`
@@ -151,5 +161,8 @@ func (s *State) Clone() *State {
 
 func (s *State) record(e Entry) {
 	s.History = append(s.History, e) // copies those that stay now and then
-	s.History = s.History[max(0, len(s.History)-HistoryKept):]
+	for len(s.History) > HistoryKept {
+		s.keepEarlier(s.History[0], e.At)
+		s.History = s.History[1:]
+	}
 }

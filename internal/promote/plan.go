@@ -108,6 +108,8 @@ type Step struct {
 	Restoring string `json:"restoring,omitempty"`
 	// Process is the run of mysqld that a relaxed step is for. The journal notes it when it accepts the plan.
 	Process string `json:"process,omitempty"`
+	// Where is the place of the transactions that the server of a saved step has saved itself.
+	Where string `json:"where,omitempty"`
 	// Servers is the new seating of a seats step.
 	Servers []topology.Server `json:"servers,omitempty"`
 	// Lenient steps are given up after one failed try, noted, and left to the repair rules.
@@ -165,6 +167,12 @@ type Plan struct {
 	Target string `json:"target,omitempty"`
 	// Seen is what the watchers saw of the master when a failover was planned.
 	Seen []Witness `json:"seen,omitempty"`
+	// Purpose tells the plan from others of its kind.
+	Purpose Purpose `json:"purpose,omitempty"`
+	// Protection says whether the chain was protected when the master of a failover failed. If it was not, Committed is what that
+	// master was last seen to have executed. Both are for the history.
+	Protection *topology.LastProtection `json:"protection,omitempty"`
+	Committed  topology.GTIDSet         `json:"committed,omitzero"`
 	// Loss is what a person accepted to lose, nil for every plan that loses nothing.
 	Loss  *Loss  `json:"loss,omitempty"`
 	Steps []Step `json:"steps"`
@@ -239,6 +247,8 @@ type Note struct {
 	// received then, "none" for none.
 	Errant topology.GTIDSet `json:"errant,omitzero"`
 	Clone  string           `json:"clone,omitempty"`
+	// Saved is what a saved step has put away, nil for nothing.
+	Saved *SavedTransactions `json:"saved,omitempty"`
 	// Donor is the address that a cloned step found the data to come from.
 	Donor string `json:"donor,omitempty"`
 	// Process is the run of mysqld that a durable step found.

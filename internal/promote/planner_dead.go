@@ -58,5 +58,5 @@ func ForDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 		steps = append(steps, Step{Goal: Ackers, Others: left, Need: need})
 	}
 	return &Plan{Product: chain.Product, Kind: Maintain, Epoch: chain.Epoch, Rule: topology.RuleOperator, Why: why, Actor: actor,
-		Target: name, Steps: steps, Commit: len(steps)}, nil
+		Purpose: MarksDead, Target: name, Steps: steps, Commit: len(steps)}, nil
 }

@@ -54,7 +54,8 @@ func failover(p *topology.Assessment, target string) Plan {
 			silent = append(silent, name)
 		}
 	}
-	plan := Plan{Kind: Failover, From: old, Target: target}
+	protection, committed := p.LastProtection()
+	plan := Plan{Kind: Failover, From: old, Target: target, Protection: &protection, Committed: committed}
 	plan.Steps = []Step{
 		// The target too when it does not acknowledge: a thawed master must not go on feeding it.
 		{Goal: Revoked, Server: target, Others: orphans, Ackers: ackers, Need: need, Silent: silent},

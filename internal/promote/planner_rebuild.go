@@ -158,6 +158,6 @@ func ForRestored(c topology.Case, name, snapshot, was, actor, reason string) (*P
 		return nil, Refusal{[]string{fmt.Sprintf("%s holds no transaction: it is not restored", name)}}
 	}
 	return &Plan{Kind: Maintain, Product: chain.Product, Epoch: chain.Epoch, Rule: topology.RuleOperator, Why: reason, Actor: actor,
-		Target: name, Commit: 1,
+		Purpose: TakesInRestored, Target: name, Commit: 1,
 		Steps: []Step{{Goal: Standing, Server: name, Standing: topology.Out, Why: "was restored from snapshot " + snapshot}}}, nil
 }

@@ -25,7 +25,7 @@ func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 	if ours, _ := p.Facts(v.Server); chain.Policy.Durability == topology.SemiSync {
 		after.HighWater = chain.HighWater.Union(ours.Executed.WithoutServer(ours.UUID))
 	}
-	plan := opening(p, Plan{Kind: Switchover, From: old, Target: v.Server}, after)
+	plan := opening(p, Plan{Kind: Switchover, Purpose: RecordsMove, From: old, Target: v.Server}, after)
 	if facts, _ := p.Facts(old); facts != nil && facts.ReplicaSemiSync && follows(p, old, v.Server) {
 		plan.After.Ackers = union(plan.After.Ackers, old) // no plan of failoverd leaves an old master armed, a person may
 	}

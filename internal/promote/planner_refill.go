@@ -7,7 +7,7 @@ import "github.com/failoverd/failoverd/internal/topology"
 // plan is open during the restore, which may take hours.
 func planRefill(p *topology.Assessment, v topology.Verdict) Plan {
 	if _, stage := p.RefillStage(); stage == topology.RefillDone {
-		return Plan{Kind: Maintain, Target: v.Server, Steps: []Step{
+		return Plan{Kind: Maintain, Purpose: TakesInRestored, Target: v.Server, Steps: []Step{
 			{Goal: Standing, Server: v.Server, Standing: topology.Out, Why: "was restored from snapshot " + p.Backups.Restored}}}
 	}
 	plan := Plan{Kind: Quarantine, Target: v.Server}

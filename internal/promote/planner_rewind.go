@@ -83,6 +83,6 @@ func RewindNoted(chain topology.Chain, cut topology.GTIDSet) bool {
 // back, as those of a rebuilt server are, so that it does not give them again.
 func RewindPlan(chain topology.Chain, name string, r Rewind, where, actor string) *Plan {
 	return &Plan{Kind: Mend, Product: chain.Product, Epoch: chain.Epoch, Rule: "rewind", Why: r.Why + "; they are in " + where,
-		Actor: actor, Commit: 1,
-		Steps: []Step{{Goal: Saved, Server: name, Floor: r.Cut}}}
+		Actor: actor, Purpose: Rewinds, Commit: 1,
+		Steps: []Step{{Goal: Saved, Server: name, Floor: r.Cut, Where: where}}}
 }

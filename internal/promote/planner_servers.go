@@ -189,7 +189,7 @@ func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time
 	}
 	steps = append(steps, Step{Goal: Published})
 	return &Plan{Product: chain.Product, Kind: Maintain, Epoch: chain.Epoch, Rule: topology.RuleOperator, Why: why, Actor: actor,
-		Target: name, Steps: steps, Commit: len(steps)}, nil
+		Purpose: StartsMaintenance, Target: name, Steps: steps, Commit: len(steps)}, nil
 }
 
 // leave are the steps with which a server leaves rotation; out is the last that is about it. Another acker replaces it
@@ -227,7 +227,7 @@ func leave(p *topology.Assessment, out Step) ([]Step, error) {
 // planReturn ends a maintenance. The rules then treat the server like any other that was away: it rejoins after its
 // GTIDs were checked, or is quarantined.
 func planReturn(name string) Plan {
-	return Plan{Kind: Maintain, Target: name,
+	return Plan{Kind: Maintain, Purpose: EndsMaintenance, Target: name,
 		Steps: []Step{{Goal: Standing, Server: name, Standing: topology.Out, Why: "its maintenance is over"}}}
 }
 

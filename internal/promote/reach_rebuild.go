@@ -13,6 +13,9 @@ import (
 func saved(ctx context.Context, s stepContext) (string, error) {
 	if !s.step.Floor.Empty() { // the server does not run, and saved them itself
 		s.note.Errant = s.step.Floor
+		if s.step.Where != "" { // the plan of an earlier release does not say
+			s.note.Saved = &SavedTransactions{Server: s.step.Server, Count: s.step.Floor.Count(), Where: s.step.Where}
+		}
 		return fmt.Sprintf("%s cuts %d transactions off its binary log before it starts", s.step.Server, s.step.Floor.Count()), nil
 	}
 	info, server, err := s.named(s.step.Server)
@@ -64,6 +67,13 @@ func saved(ctx context.Context, s stepContext) (string, error) {
 	}
 	if err != nil {
 		return "", fmt.Errorf("saving %d errant transactions %s: %w", errant.Count(), errant, err)
+	}
+	count := errant.Count()
+	if unsaved != nil {
+		count = errant.Minus(unsaved.Set).Count()
+	}
+	if count > 0 {
+		s.note.Saved = &SavedTransactions{Server: info.Name, Count: count, Where: where}
 	}
 	return fmt.Sprintf("%d errant transactions are in %s", errant.Count(), where), nil
 }

@@ -31,7 +31,8 @@ var arrows = map[string][]string{
 		"follow/answer", "follow/consul", "follow/proxysql", "follow/rfc2136", "follow/route53", "follow/haproxy", "follow/proxy"},
 	"watcher/hook":    {"topology", "promote", "journal", "host/process"},
 	"notify":          {"journal", "api", "notify/incident"},
-	"notify/incident": {"topology", "promote", "journal", "backup/wire", "api/console"},
+	"notify/incident": {"topology", "promote", "journal", "backup/wire", "api/console", "summary"},
+	"summary":         {"topology", "promote", "journal", "api/console"},
 	// Copies of whole servers: how they are made, and when.
 	"snapshot":         {"topology", "object"},
 	"snapshot/binlog":  {"topology", "object", "snapshot"},
@@ -76,15 +77,16 @@ var arrows = map[string][]string{
 	"host/config":   {"host/endpoints", "host/textfile"},
 	"inventory":     {"topology", "host/textfile"},
 	"watcher":       {"topology", "promote", "journal", "publish", "host/stall"},
-	"control": {"api", "api/console", "topology", "promote", "journal", "publish", "inventory", "verify", "backup/wire", "follow/wire",
+	"control": {"summary", "api", "api/console", "topology", "promote", "journal", "publish", "inventory", "verify",
+		"backup/wire", "follow/wire",
 		"pki"},
 	"verify":      {"topology", "journal", "mysql/sqltext"},
-	"api":         {"host/endpoints", "pki", "topology", "promote", "journal", "publish", "verify", "backup/wire", "follow/wire"},
+	"api":         {"summary", "host/endpoints", "pki", "topology", "promote", "journal", "publish", "verify", "backup/wire", "follow/wire"},
 	"api/server":  {"api", "control", "metrics", "topology", "journal", "publish", "pki", "watcher/views", "backup/wire", "follow/wire"},
 	"metrics":     {"api", "topology", "promote", "journal"},
 	"rewind":      {"topology", "object", "mysql/errant", "api"},
 	"panel/login": {"journal", "pki", "api"},
-	"panel":       {"topology", "promote", "journal", "publish", "api", "panel/login", "backup/wire", "api/console"},
+	"panel":       {"topology", "promote", "journal", "publish", "api", "panel/login", "backup/wire", "api/console", "summary"},
 	"test/sim": {"topology", "promote", "journal", "publish", "watcher", "watcher/views", "api", "control", "backup", "backup/wire",
 		"follow/wire"},
 	// The wiring of the services: it may name adapters.
@@ -211,7 +213,7 @@ func TestEachTechnologyHasItsHome(t *testing.T) {
 
 // pure packages decide: they are given time and chance, and touch nothing outside.
 var pure = []string{"internal/topology", "internal/promote", "internal/journal", "internal/inventory", "internal/notify/incident",
-	"internal/watcher/views"}
+	"internal/watcher/views", "internal/summary"}
 
 func TestPurePackagesTouchNothing(t *testing.T) {
 	impure := []string{"os", "os/exec", "net/http", "math/rand", "math/rand/v2", "crypto/rand", "database/sql", "path/filepath",

@@ -1,0 +1,41 @@
+package control
+
+import (
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// summarizer has what the summaries of all products share. It reads the history once for all of them.
+type summarizer struct {
+	state          *journal.State
+	pasts          map[string][]*journal.Entry
+	silentWatchers string
+	now            time.Time
+}
+
+// newSummarizer takes the watchers from a status, whose products need not be set.
+func newSummarizer(state *journal.State, status api.Status, now time.Time) summarizer {
+	return summarizer{state: state, pasts: state.Pasts(), silentWatchers: status.Answering().Missing(), now: now}
+}
+
+// of returns the summary of a product whose status is otherwise complete. It is nil for one that the journal does not have.
+func (s summarizer) of(p api.Product, seen *topology.Assessment) *api.Summary {
+	product := s.state.Products[p.Name]
+	if product == nil {
+		return nil
+	}
+	situation := summary.Situation{Seen: seen, Verdict: p.Verdict, Also: p.Also, Product: product, Past: s.pasts[p.Name],
+		BackupsBehind: p.Copies != nil && p.Copies.RecoveryPoint().Behind(), SilentWatchers: s.silentWatchers}
+	if !p.Underway {
+		situation.Waiting = p.Waiting
+	}
+	if p.Verdict.Action == topology.Failover {
+		situation.Braked = s.state.Braked(promote.Plan{Product: p.Name, Kind: promote.Failover, Rule: p.Verdict.Rule}, s.now) != nil
+	}
+	return new(summary.Of(situation))
+}

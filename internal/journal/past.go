@@ -1,0 +1,118 @@
+package journal
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Pasts returns each product's entries since it was added, oldest first: those in Earlier, then those in History. They are read-only.
+func (s *State) Pasts() map[string][]*Entry {
+	out := make(map[string][]*Entry, len(s.Products))
+	for _, entries := range [][]Entry{s.Earlier, s.History} {
+		for i := range entries {
+			e := &entries[i]
+			if e.AddsProduct() {
+				out[e.Product] = nil
+			}
+			out[e.Product] = append(out[e.Product], e)
+		}
+	}
+	return out
+}
+
+// AddsProduct says that the entry is the first of its product.
+func (e Entry) AddsProduct() bool { return e.What == productAdded }
+
+// Promoted says that the entry's plan made another server the master.
+func (e Entry) Promoted() bool {
+	return promote.Kind(e.What).Promotes() && (e.Result == ResultDone || e.Result == ResultOvertaken)
+}
+
+// FailedOver says that the entry is that of a failover which made another server the master.
+func (e Entry) FailedOver() bool { return e.What == string(promote.Failover) && e.Promoted() }
+
+// Saved says where the entry's plan put the transactions that only one server had. It is nil if the plan saved none.
+func (e Entry) Saved() *promote.SavedTransactions {
+	for _, note := range e.Phases {
+		if note.Saved != nil {
+			return note.Saved
+		}
+	}
+	return nil
+}
+
+// Title says in a few words what the entry is about, such as "failover db1 → db2" or "end of maintenance db3".
+func (e Entry) Title() string {
+	name := e.Purpose.Name(promote.Kind(e.What))
+	switch {
+	case e.From != "":
+		return name + " " + e.From + " → " + e.To
+	case e.To != "":
+		return name + " " + e.To
+	case e.Saved() != nil:
+		return name + " " + e.Saved().Server
+	}
+	return name
+}
+
+// OpenEntry returns the entry that the open plan would get if it ended now, without ID and result. It is nil if no plan is open.
+func (p *Product) OpenEntry() *Entry {
+	if p.Open == nil {
+		return nil
+	}
+	plan := p.Open.Plan
+	e := &Entry{At: p.OpenedAt, Product: plan.Product, What: string(plan.Kind), Actor: plan.Actor, Via: plan.Via, Why: plan.Why,
+		Epoch: p.Chain.Epoch, Plan: plan.ID, From: plan.From, To: plan.Target, Seen: plan.Seen, Loss: plan.Loss, Purpose: plan.Purpose,
+		Protection: plan.Protection, Phases: slices.Clone(p.Open.Notes), Hooks: p.Hooks}
+	if plan.Loss != nil && plan.Kind.Promotes() {
+		e.Missing = plan.Loss.Known
+	}
+	for i, note := range p.Open.Notes {
+		if !note.Cut.Empty() && !p.Open.Undoing {
+			e.Missing = e.Missing.Union(plan.Committed).Minus(note.Cut)
+		}
+		if !p.Open.Undoing && !note.Failed && plan.Steps[i].Goal == promote.Standing && plan.Steps[i].Standing == topology.In {
+			e.Returned = plan.Steps[i].Server
+		}
+		// the history is for people
+		shown := &e.Phases[i]
+		shown.HighWater, shown.Errant, shown.Burned, shown.Cut = topology.GTIDSet{}, topology.GTIDSet{}, topology.GTIDSet{}, topology.GTIDSet{}
+	}
+	return e
+}
+
+// earlierFor is how long Earlier keeps an entry. A failed master may be away for weeks.
+const earlierFor = 30 * 24 * time.Hour
+
+// keepEarlier takes an entry that leaves the history, if it tells of a failover or of what became of somebody's writes. In a large
+// fleet the history may not reach back for a day.
+func (s *State) keepEarlier(e Entry, now time.Time) {
+	keep := e.FailedOver() || e.Saved() != nil || e.Loss != nil || e.Purpose == promote.TakesInRestored || s.endsEarlierFailover(e)
+	over := func(old Entry) bool {
+		return now.Sub(old.At) > earlierFor || e.AddsProduct() && old.Product == e.Product
+	}
+	if !keep && !slices.ContainsFunc(s.Earlier, over) {
+		return
+	}
+	earlier := slices.DeleteFunc(slices.Clone(s.Earlier), over) // readers keep theirs
+	if keep {
+		earlier = append(earlier, e)
+	}
+	s.Earlier = earlier[max(0, len(earlier)-HistoryKept):]
+}
+
+// endsEarlierFailover says that the entry is the first return of the master that failed in one of the failovers in Earlier.
+func (s *State) endsEarlierFailover(e Entry) bool {
+	if e.Returned == "" {
+		return false
+	}
+	for _, old := range slices.Backward(s.Earlier) {
+		if old.Product == e.Product && (old.Returned == e.Returned || old.FailedOver() && old.From == e.Returned) {
+			return old.Returned == ""
+		}
+	}
+	return false
+}

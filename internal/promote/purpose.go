@@ -1,0 +1,41 @@
+package promote
+
+// Purpose tells plans apart that share a Kind. It is for people, and decides nothing. Most plans have none, and neither have those of
+// earlier releases. The values are a wire format: append, never rename.
+type Purpose string
+
+// The purposes.
+const (
+	Rewinds           Purpose = "rewind"            // a server cuts transactions off its binary log
+	StartsMaintenance Purpose = "maintenance-start" // a server leaves rotation for a person's work
+	EndsMaintenance   Purpose = "maintenance-end"   // that work is over
+	MarksDead         Purpose = "mark-dead"         // a person says that a server does not return
+	TakesInRestored   Purpose = "restore"           // a server was restored from a backup
+	RecordsMove       Purpose = "moved-by-hand"     // a person has made another server the master
+)
+
+// Name is what people read for a plan of this kind and purpose. The name of the plan's server may follow it.
+func (p Purpose) Name(kind Kind) string {
+	switch p {
+	case Rewinds:
+		return "rewind"
+	case StartsMaintenance:
+		return "start of maintenance"
+	case EndsMaintenance:
+		return "end of maintenance"
+	case MarksDead:
+		return "mark-dead"
+	case TakesInRestored:
+		return "restore from a backup"
+	case RecordsMove:
+		return "switchover by hand"
+	}
+	return string(kind)
+}
+
+// SavedTransactions says where a step put the transactions that only one server had.
+type SavedTransactions struct {
+	Server string `json:"server"`
+	Count  int64  `json:"count"`
+	Where  string `json:"where"`
+}

@@ -1,0 +1,155 @@
+package summary
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// happened puts trouble at the master first, then the latest news and the latest failover, then trouble at other servers.
+func (s Situation) happened(past, recent story) []Happening {
+	out := []Happening{}
+	open, serious := s.promoting(), s.Verdict.Row().Severity == topology.Critical
+	switch {
+	case open != nil:
+		out = append(out, Happening{Kind: Underway, At: s.Product.OpenedAt, Plan: open.Plan.ID, Text: underwayText(*open)})
+	case s.blind():
+		out = append(out, Happening{Kind: Trouble, Text: "The watchers cannot tell how the servers are now."})
+	case serious:
+		out = append(out, s.trouble())
+	}
+	told := slices.DeleteFunc(slices.Clone(recent), func(e *journal.Entry) bool {
+		// A failover that was not done is old news once one is due, under way or done.
+		return past.failoverBefore(e) != nil || e.What == string(promote.Failover) && !e.Promoted() &&
+			(open != nil || s.failoverDue() || slices.ContainsFunc(past.after(e), (*journal.Entry).FailedOver))
+	})
+	failovers := slices.DeleteFunc(slices.Clone(told), func(e *journal.Entry) bool { return !e.FailedOver() })
+	if len(told) > 0 && !told[0].FailedOver() {
+		out = append(out, happeningOf(told[0]))
+	}
+	if len(failovers) > 0 {
+		latest := happeningOf(failovers[0])
+		if before := len(failovers) - 1; before > 0 {
+			latest.Text += fmt.Sprintf(" %s came shortly before it.", count(int64(before), "other failover"))
+		}
+		out = append(out, latest)
+	}
+	if open == nil && !s.blind() && !serious && s.Verdict.Action == topology.Alert && !s.missesFailedMaster(s.Verdict, past, recent) {
+		out = append(out, Happening{Kind: Trouble, Text: sentence(s.Verdict.Why)})
+	}
+	return out
+}
+
+// missesFailedMaster says that the verdict only repeats a failover's news: the old master does not answer.
+func (s Situation) missesFailedMaster(v topology.Verdict, past, recent story) bool {
+	return v.Rule == topology.RuleServerMissing && slices.ContainsFunc(recent, func(e *journal.Entry) bool {
+		return e.FailedOver() && e.From == v.Server && past.returnOf(e) == nil
+	})
+}
+
+// trouble describes a verdict by which writes have stopped or are at risk.
+func (s Situation) trouble() Happening {
+	h, master := Happening{Kind: Trouble, Text: sentence(s.Verdict.Why)}, s.Seen.Chain.Master()
+	if lasted := s.Seen.TroubleFor(); lasted > 0 {
+		h.At = s.Seen.Now.Add(-lasted.Std()).Round(time.Second)
+	}
+	switch {
+	case s.failoverDue():
+		h.Text = fmt.Sprintf("Master %s has failed, and %s.", master, s.whyNoFailover())
+	case s.Verdict.Rule == topology.RuleMasterClosedByHand:
+		h.Text = fmt.Sprintf("Somebody made master %s read-only.", master)
+	case s.Verdict.Rule == topology.RuleMasterSuspect:
+		h.Text = fmt.Sprintf("Master %s is %s. It is not proven dead.", master, s.Seen.Contacts(master))
+	case s.Verdict.Rule == topology.RuleWritesStalled || s.Verdict.Rule == topology.RuleCommitsStalled:
+		h.Text = fmt.Sprintf("Master %s gets no acknowledgement from %s.", master, strings.Join(s.Seen.Chain.Ackers, ", "))
+	}
+	return h
+}
+
+func (s Situation) whyNoFailover() string {
+	const none = "no other server has taken over: "
+	switch chain := s.Seen.Chain; {
+	case s.Verdict.Rule == topology.RuleMasterDeadNoTarget:
+		return none + "none can be promoted safely"
+	case s.Verdict.Row().BlocksFailover != "":
+		return none + s.Verdict.Row().BlocksFailover
+	case chain.Mode != topology.Auto:
+		return none + "the product is in mode " + string(chain.Mode)
+	case chain.Paused(s.Seen.Now):
+		return none + chain.Pause.Actor + " has paused the product"
+	case s.Braked:
+		return none + "the global brake holds"
+	}
+	return "a failover is about to begin"
+}
+
+func underwayText(open promote.Progress) string {
+	plan := open.Plan
+	switch {
+	case open.Undoing:
+		return sentence(fmt.Sprintf("The %s from %s to %s is being taken back: %s", plan.Kind, plan.From, plan.Target, open.AbortWhy))
+	case plan.Kind == promote.Failover:
+		return fmt.Sprintf("Master %s has failed. A failover to %s is under way.", plan.From, plan.Target)
+	case plan.Purpose == promote.RecordsMove:
+		return fmt.Sprintf("Somebody made %s the master by hand, in place of %s.", plan.Target, plan.From)
+	}
+	return fmt.Sprintf("A switchover from %s to %s is under way, for %s.", plan.From, plan.Target, plan.Actor)
+}
+
+// happeningOf describes an entry of the history.
+func happeningOf(e *journal.Entry) Happening {
+	h := Happening{Kind: Repair, At: e.At.Add(-time.Duration(e.Ms) * time.Millisecond), Plan: e.Plan}
+	switch kind := promote.Kind(e.What); {
+	case e.FailedOver():
+		h.Kind, h.Text = Failover, fmt.Sprintf("Master %s failed, and %s took over", e.From, e.To)
+		if e.Actor != "" && e.Actor != "failoverd" {
+			h.Text += " on the order of " + e.Actor
+		}
+		h.Text += "." + outageText(e)
+	case e.Promoted() && e.Purpose == promote.RecordsMove:
+		h.Kind, h.Text = Switchover, fmt.Sprintf("Somebody made %s the master by hand, in place of %s.", e.To, e.From)
+	case e.Promoted():
+		h.Kind, h.Text = Switchover, fmt.Sprintf("Master %s handed over to %s in a switchover", e.From, e.To)
+		if e.Actor != "" {
+			h.Text += " by " + e.Actor
+		}
+		h.Text += "." + outageText(e)
+	case kind.Promotes() && e.Result == journal.ResultSkipped:
+		h.Kind, h.Text = NotDone, sentence(fmt.Sprintf("A %s was due and was %s", kind, e.Outcome))
+	case kind.Promotes():
+		h.Kind, h.Text = NotDone, sentence(fmt.Sprintf("%s stayed the master. The %s to %s was %s", e.From, kind, e.To, e.Outcome))
+	case kind == promote.Reopen && e.Result == journal.ResultDone:
+		h.Text = fmt.Sprintf("Master %s was read-only, as after a restart, and failoverd opened it again.", e.To)
+	case e.Saved() != nil:
+		h.Text = fmt.Sprintf("%s had %s that the master lacks.", e.Saved().Server, count(e.Saved().Count, "transaction"))
+	default:
+		h.Text = sentence(fmt.Sprintf("%s by %s: %s", e.Title(), e.Actor, e.Why))
+	}
+	return h
+}
+
+// betweenSteps is how much of a plan's time may lie outside its steps. A plan with more has waited, and its steps do not show how long.
+const betweenSteps = 2 * time.Second
+
+func outageText(e *journal.Entry) string {
+	if e.Result == journal.ResultOvertaken {
+		return fmt.Sprintf(" Then %s failed too.", e.To)
+	}
+	steps, unexplained := e.Timeline(), e.Ms
+	for _, note := range steps {
+		unexplained -= note.Ms
+	}
+	switch outage := promote.Outage(promote.Kind(e.What), steps, e.Seen); {
+	case unexplained > betweenSteps.Milliseconds():
+		return fmt.Sprintf(" That took %s.", console.Took(e.Ms))
+	case outage > 0:
+		return fmt.Sprintf(" Writes stopped for about %s.", console.Took(outage.Milliseconds()))
+	}
+	return ""
+}

@@ -1,0 +1,198 @@
+package summary
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// lost returns the worst answer of the present and the recent past. Of equal ones it takes the newest, but a failover's before others.
+func (s Situation) lost(past, recent story) topology.Claim {
+	worst, found := s.lostNow()
+	shown := recent.latestFailover()
+	for _, e := range slices.Concat(recent.only(true), recent.only(false)) {
+		if past.failoverBefore(e) != nil && slices.Contains(recent, past.failoverBefore(e)) {
+			continue // the failover's answer tells of it
+		}
+		claim := s.lostBy(e, past)
+		if !found || gravity(claim) > gravity(worst) || gravity(claim) == gravity(worst) && e.Saved() != nil && worst == nothingLost {
+			if worst, found = claim, true; e != shown && e.Plan != 0 && claim.Answer != topology.No {
+				worst.Text += fmt.Sprintf(" That was plan %d.", e.Plan)
+			}
+		}
+	}
+	if !found {
+		return nothingLost
+	}
+	return worst
+}
+
+var nothingLost = topology.Claim{Answer: topology.No, Text: "No."}
+
+func gravity(c topology.Claim) int {
+	return slices.Index([]topology.Answer{topology.No, topology.Unknown, topology.Yes}, c.Answer)
+}
+
+// only returns the failovers, or all other entries.
+func (past story) only(failovers bool) story {
+	return slices.DeleteFunc(slices.Clone(past), func(e *journal.Entry) bool { return e.FailedOver() != failovers })
+}
+
+// latestFailover returns the first failover of a story that has the newest entry first, nil if there is none.
+func (past story) latestFailover() *journal.Entry {
+	if failovers := past.only(true); len(failovers) > 0 {
+		return failovers[0]
+	}
+	return nil
+}
+
+// lostNow answers while the master is lost or cannot be examined. found is false for any other master.
+func (s Situation) lostNow() (claim topology.Claim, found bool) {
+	master, open := s.Seen.Chain.Master(), s.promoting()
+	switch {
+	case open != nil && open.Plan.Kind == promote.Failover:
+		return OfOpenPlan(open.Plan), true
+	case s.blind():
+		return topology.Claimf(topology.Unknown, "The watchers cannot tell what the servers hold now."), true
+	case s.Seen.Up(master) && !s.failoverDue():
+		return topology.Claim{}, false
+	}
+	protection, _ := s.Seen.LastProtection()
+	heir, _ := s.Seen.Target()
+	switch missing := s.Seen.MissingEverywhere(); {
+	case s.failoverDue() && !missing.Empty():
+		return topology.Claimf(topology.Unknown, "No server that answers has %s that %s had committed.",
+			count(missing.Count(), "transaction"), master), true
+	case !protection.Held:
+		return topology.Claimf(topology.Unknown, "The last writes may be on %s alone: %s.", master, protection.Why), true
+	case heir == "" || s.Verdict.Rule != topology.RuleMasterHeldDown && s.Verdict.Row().BlocksFailover != "":
+		return topology.Claimf(topology.Unknown, "The last writes may be only on servers that do not answer or have restarted."), true
+	}
+	return topology.Claimf(topology.No, "Every acknowledged write is also on a server that answers."), true
+}
+
+// OfOpenPlan says whether a failover or a switchover that has begun loses writes.
+func OfOpenPlan(plan promote.Plan) topology.Claim {
+	switch {
+	case plan.Purpose == promote.RecordsMove:
+		return movedByHand(plan.Target)
+	case plan.Kind != promote.Failover:
+		return topology.Claimf(topology.No, "%s becomes the master only when it has every write.", plan.Target)
+	case plan.Loss != nil:
+		return topology.Claimf(topology.Unknown, "%s has accepted that the failover may lose writes.", plan.Actor)
+	case plan.Protection == nil:
+		return topology.Claimf(topology.Unknown, notRecorded)
+	case !plan.Protection.Held:
+		return topology.Claimf(topology.Unknown, "The last writes may be on %s alone: %s.", plan.From, plan.Protection.Why)
+	}
+	return topology.Claimf(topology.No, "%s becomes the master only when it has every acknowledged write.", plan.Target)
+}
+
+const notRecorded = "The history does not say whether the product was protected: an earlier release of failoverd made the failover."
+
+func movedByHand(master string) topology.Claim {
+	return topology.Claimf(topology.Unknown, "failoverd did not move the master. %s had every write that the watchers had seen.", master)
+}
+
+// lostBy adds to the history's answer what a failed master holds that answers again.
+func (s Situation) lostBy(e *journal.Entry, past story) topology.Claim {
+	claim := past.lostBy(e)
+	if !e.FailedOver() || past.returnOf(e) != nil || past.savedAfter(e) != nil || s.blind() || !s.Seen.Up(e.From) {
+		return claim
+	}
+	errant := s.Seen.Errant(e.From).Count()
+	if errant == 0 {
+		return claim
+	}
+	text := fmt.Sprintf("%s holds %s that the master lacks.", e.From, count(errant, "transaction"))
+	if claim.Answer == topology.Unknown && wasUnprotected(e) {
+		return topology.Claimf(topology.Yes, "%s", text)
+	}
+	claim.Text += " " + text
+	return claim
+}
+
+// lostBy says whether an entry of the story stands for lost writes.
+func (past story) lostBy(e *journal.Entry) topology.Claim {
+	if failover := past.failoverBefore(e); failover != nil {
+		e = failover
+	}
+	saved := e.Saved()
+	switch {
+	case e.FailedOver():
+		return past.lostInFailover(e)
+	case e.Promoted() && e.Purpose == promote.RecordsMove:
+		return movedByHand(e.To)
+	case e.Promoted():
+		return topology.Claimf(topology.No, "%s had every write before it became the master.", e.To)
+	case promote.Kind(e.What).Promotes():
+		return nothingLost
+	case e.Loss != nil:
+		answer := topology.Unknown
+		if !e.Loss.Known.Empty() {
+			answer = topology.Yes
+		}
+		return topology.Claimf(answer, "%s", sentence(fmt.Sprintf("%s accepted a loss in the rebuild of %s: %s", e.Actor, e.To,
+			strings.Join(e.Loss.Reasons, "; "))))
+	case saved != nil && e.Purpose == promote.Rewinds:
+		return topology.Claimf(topology.No, "%s", savedText(e))
+	case saved != nil:
+		return topology.Claimf(topology.Yes, "%s", savedText(e))
+	}
+	return nothingLost
+}
+
+// wasUnprotected says that a failed master may have acknowledged writes that no other server received.
+func wasUnprotected(e *journal.Entry) bool {
+	return e.Loss != nil || e.Protection != nil && !e.Protection.Held
+}
+
+func (past story) lostInFailover(e *journal.Entry) topology.Claim {
+	var why string
+	switch {
+	case e.Loss != nil && past.promotedFromBackup(e):
+		why = fmt.Sprintf("%s was restored from a backup, and %s accepted the loss of later writes.", e.To, e.Actor)
+	case e.Loss != nil:
+		why = fmt.Sprintf("%s accepted that the failover may lose writes.", e.Actor)
+	case e.Protection == nil:
+		why = notRecorded
+	case !e.Protection.Held:
+		why = fmt.Sprintf("The product was not proved to be protected when %s failed: %s.", e.From, e.Protection.Why)
+	}
+	missing := e.Missing
+	if e.Protection == nil && e.Loss != nil { // an earlier release made the entry
+		missing = e.Loss.Known
+	}
+	saving, back := past.savedAfter(e), past.returnOf(e)
+	var claim topology.Claim
+	switch {
+	case !missing.Empty():
+		claim = topology.Claimf(topology.Yes, "%s lacks at least %s that %s had committed (%s). %s", e.To,
+			count(missing.Count(), "transaction"), e.From, missing, why)
+	case why == "":
+		claim = topology.Claimf(topology.No, "Semi-sync protected the product, and %s has every acknowledged write.", e.To)
+	case saving != nil && saving.Purpose != promote.Rewinds && wasUnprotected(e):
+		claim = topology.Claimf(topology.Yes, "%s", why)
+	case saving == nil && back != nil && back.What == string(promote.Rejoin):
+		claim = topology.Claimf(topology.Unknown, "%s %s has rejoined, and had no transaction that %s lacks.", why, e.From, e.To)
+	default:
+		claim = topology.Claimf(topology.Unknown, "%s %s may lack the last writes.", why, e.To)
+	}
+	if saving != nil {
+		claim.Text += " " + savedText(saving)
+	}
+	return claim
+}
+
+func savedText(e *journal.Entry) string {
+	saved := e.Saved()
+	what := fmt.Sprintf("%s that only %s had", count(saved.Count, "transaction"), saved.Server)
+	if e.Purpose == promote.Rewinds {
+		what += " and nobody acknowledged"
+	}
+	return fmt.Sprintf("failoverd saved %s in %s.", what, saved.Where)
+}

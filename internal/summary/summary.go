@@ -1,0 +1,154 @@
+// Package summary answers the four questions of the person on call: what happened and when, do writes work, was anything lost, and
+// what must I do. It is pure. The CLI, the panel, the messages and the post-mortem only print its answers.
+package summary
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Summary has the four answers for one product. No text has a time in it that changes from one second to the next.
+type Summary struct {
+	// Happened has what is wrong now and what happened in the last day, the most important first. It is empty when there is neither.
+	Happened []Happening `json:"happened"`
+	// Writes says whether the master commits its clients' writes now.
+	Writes topology.Claim `json:"writes"`
+	// Lost says whether the master lacks a write that a client was told is committed, as a result of what Happened lists.
+	Lost topology.Claim `json:"lost"`
+	Do   Task           `json:"do"`
+}
+
+// Happening is one thing that happened to a product, or is happening.
+type Happening struct {
+	Kind Kind `json:"kind"`
+	// At is when it began. It is zero when that is not known.
+	At time.Time `json:"at,omitzero"`
+	// Plan is the number of the plan that tells more, 0 when there is none.
+	Plan uint64 `json:"plan,omitempty"`
+	Text string `json:"text"`
+}
+
+// Kind is the kind of a Happening. The values are a wire format: append, never rename.
+type Kind string
+
+// The kinds.
+const (
+	Trouble    Kind = "trouble"    // something is wrong now
+	Underway   Kind = "underway"   // a failover or a switchover has begun
+	Failover   Kind = "failover"   // another server took over from a master that failed
+	Switchover Kind = "switchover" // a master handed over
+	NotDone    Kind = "not-done"   // a failover or a switchover was skipped, given up or taken back
+	Repair     Kind = "repair"     // the master was opened again, or a server's data was replaced
+)
+
+// Task is what the reader has to do.
+type Task struct {
+	// Needed is false when nothing has to be done now.
+	Needed bool `json:"needed"`
+	// Command is the first thing to type, and is set whenever Needed is. It never accepts a loss of data.
+	Command string `json:"command,omitempty"`
+	// Text is one or more whole sentences, with the command in them.
+	Text string `json:"text"`
+}
+
+// Situation is everything that a Summary depends on.
+type Situation struct {
+	// Seen is what the watchers see now. Its Now is the present time.
+	Seen *topology.Assessment
+	// Verdict is the leader's. A watcher that does not lead has one of no rule. Also has the alerts beside it.
+	Verdict topology.Verdict
+	Also    []topology.Verdict
+	// Waiting says what the open plan or a repair waits for. It is empty when that only takes its time.
+	Waiting string
+	// Product is the journal's, and Past has its entries, oldest first.
+	Product *journal.Product
+	Past    []*journal.Entry
+	// Braked says that the global brake would refuse an automatic failover.
+	Braked bool
+	// BackupsBehind says that the recovery point is older than it should be.
+	BackupsBehind bool
+	// SilentWatchers is a sentence that names the watchers that do not answer, empty when all do.
+	SilentWatchers string
+}
+
+// Of returns the summary of a product.
+func Of(s Situation) Summary {
+	if open := s.Product.Open; s.judged() && (open != nil && open.Opened() ||
+		s.Verdict.Row().AboutMaster && s.Verdict.Server != s.Seen.Chain.Master()) {
+		s.Verdict = s.Seen.Judge() // the leader's latest verdict may be from before a promotion
+	}
+	past := s.story()
+	recent := past.recent(s.Seen.Chain, s.Seen.Now)
+	return Summary{Happened: s.happened(past, recent), Writes: s.writes(), Lost: s.lost(past, recent), Do: s.task(past, recent)}
+}
+
+// OfPlan returns the summary of one plan that has ended. past has the entries of its product, oldest first, e among them. Writes and Do
+// are about the present, and so are taken from present. That is nil if the product was not examined since the plan ended.
+func OfPlan(e *journal.Entry, past []*journal.Entry, present *Summary) Summary {
+	out := Summary{Happened: []Happening{happeningOf(e)}, Lost: story(past).lostBy(e),
+		Writes: topology.Claimf(topology.Unknown, "The servers were not examined afterwards."),
+		Do:     run("status "+e.Product, "See how the product is now: %s.")}
+	if present != nil {
+		out.Writes, out.Do = present.Writes, present.Do
+	}
+	return out
+}
+
+// Failover returns the latest failover in Happened, nil if there is none.
+func (s Summary) Failover() *Happening {
+	if i := slices.IndexFunc(s.Happened, func(h Happening) bool { return h.Kind == Failover }); i >= 0 {
+		return &s.Happened[i]
+	}
+	return nil
+}
+
+// Quiet says that nothing happened, writes work, nothing was lost and nothing has to be done.
+func (s Summary) Quiet() bool { return len(s.Happened) == 0 && s.Urgency() == 0 }
+
+// Urgency orders summaries: the reader should see one with a higher number first. It is 0 unless something is wrong or failed over.
+func (s Summary) Urgency() int {
+	worstFirst := []bool{s.Writes.Answer == topology.No, s.Writes.Answer != topology.Yes, s.Lost.Answer == topology.Yes,
+		s.Lost.Answer != topology.No, s.Do.Needed, s.Failover() != nil}
+	if i := slices.Index(worstFirst, true); i >= 0 {
+		return len(worstFirst) - i
+	}
+	return 0
+}
+
+// judged says that the verdict is a leader's.
+func (s Situation) judged() bool { return s.Verdict.Row().Name != "" }
+
+// blind says that the watchers cannot tell how the servers are.
+func (s Situation) blind() bool {
+	return !s.judged() || s.Verdict.Rule == topology.RuleTooFewViews || s.Seen.TooFewViews()
+}
+
+// promoting returns the open failover or switchover while it has not made its target the master, and nil otherwise.
+func (s Situation) promoting() *promote.Progress {
+	if open := s.Product.Open; open != nil && open.Plan.Kind.Promotes() && !open.Opened() {
+		return open
+	}
+	return nil
+}
+
+// failoverDue says that the master is lost, whether or not another server can be promoted.
+func (s Situation) failoverDue() bool {
+	return s.Verdict.Action == topology.Failover || s.Verdict.Row().BlocksFailover != ""
+}
+
+func (s Situation) writes() topology.Claim {
+	if !s.judged() {
+		return topology.Claimf(topology.Unknown, "No leading watcher has examined the servers.")
+	}
+	if open := s.promoting(); open != nil && open.HandsOver() && !s.blind() {
+		if open.Undoing {
+			return topology.Claimf(topology.Unknown, "The %s is being taken back.", open.Plan.Kind)
+		}
+		return topology.Claimf(topology.No, "Writes wait until the %s has made %s writable.", open.Plan.Kind, open.Plan.Target)
+	}
+	return s.Seen.Writes()
+}

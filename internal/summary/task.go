@@ -1,0 +1,147 @@
+package summary
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// task returns the first thing that needs a person: what is wrong now, then a loss, then what weakens the next failover or restore.
+func (s Situation) task(past, recent story) Task {
+	now := s.taskNow(past, recent)
+	if now.Needed {
+		return now
+	}
+	chain := s.Seen.Chain
+	for _, e := range recent {
+		if s.promoting() == nil && !s.failoverDue() {
+			if t := s.taskAfterLoss(e, past); t.Needed {
+				return t
+			}
+		}
+	}
+	switch {
+	case s.SilentWatchers != "":
+		return run("watchers", "%[2]s. Start what is stopped there, and check with %[1]s.", s.SilentWatchers)
+	case s.BackupsBehind:
+		return run("doctor "+chain.Product, "The backups are behind. Find the cause: %s.")
+	case s.Verdict.Action == topology.None && s.Product.Open == nil && s.Seen.NoFailover() != "":
+		return run("doctor "+chain.Product, "No failover would be possible now. Find the cause: %s.")
+	}
+	return now
+}
+
+// run returns the task of running a command of failoverd. The format's first argument is that command, in quotes.
+func run(command, format string, args ...any) Task {
+	command = "failoverd " + command
+	return Task{Needed: true, Command: command, Text: fmt.Sprintf(format, append([]any{`"` + command + `"`}, args...)...)}
+}
+
+func (s Situation) taskNow(past, recent story) Task {
+	product, open := s.Seen.Chain.Product, s.Product.Open
+	switch {
+	case s.blind():
+		return run("watchers", "Check that the watchers run and reach each other: %s.")
+	case s.Waiting != "" && s.promoting() != nil:
+		return run("explain "+product, "The %[2]s waits. See for which server, and what helps: %[1]s.", open.Plan.Kind)
+	case s.promoting() != nil:
+		return Task{Text: fmt.Sprintf("Nothing. failoverd finishes the %s by itself.", open.Plan.Kind)}
+	}
+	first := s.taskFor(s.Verdict, past, recent)
+	if first.Needed || s.failoverDue() {
+		return first
+	}
+	for _, v := range s.Also {
+		if t := s.taskFor(v, past, recent); t.Needed && v.Action == topology.Alert && (open == nil || v.Row().Severity == topology.Critical) {
+			return t
+		}
+	}
+	if s.Waiting != "" {
+		return run("explain "+product, "A repair does not get on. See why: %s.")
+	}
+	return first
+}
+
+func (s Situation) taskFor(v topology.Verdict, past, recent story) Task {
+	chain := s.Seen.Chain
+	product, master := chain.Product, chain.Master()
+	allowed, _ := chain.MayAct(s.Seen.Now, v.Action)
+	switch {
+	case v.Action == topology.None:
+		return Task{Text: "Nothing."}
+	case v.Rule == topology.RuleMasterHeldDown, v.Action == topology.Failover && (!allowed || s.Braked):
+		return run("failover "+product+" --reason TEXT", "Bring %[2]s back, or promote another server: %[1]s.", master)
+	case v.Row().BlocksFailover != "":
+		return run("explain "+product, "Bring back %[2]s or the servers that %[1]s names. If that is impossible, see what a failover "+
+			"would lose: \"failoverd failover %[3]s --accept-data-loss --dry-run\".", master, product)
+	case v.Rule == topology.RuleMasterClosedByHand:
+		t := Task{Needed: true, Command: "SET GLOBAL read_only = OFF"}
+		t.Text = fmt.Sprintf("To open it now, run %q at %s. To keep it read-only: \"failoverd pause %s\".", t.Command, master, product)
+		return t
+	case v.Rule == topology.RuleServerMissing:
+		return s.taskForMissing(v, s.missesFailedMaster(v, past, recent))
+	case v.Action == topology.Wait:
+		return Task{Text: "Nothing yet. Look again in a few seconds. " + cmp.Or(v.Advice(product),
+			fmt.Sprintf("If it lasts: \"failoverd explain %s\".", product))}
+	case v.Action == topology.Alert:
+		return run("explain "+product, "See the cause: %s. %s", advice(product, v))
+	case chain.Mode != topology.Auto:
+		return run("mode "+product+" auto", "The product needs a repair. To let failoverd make it: %s.")
+	case !allowed:
+		return run("resume "+product, "The product needs a repair and is paused. To let failoverd make it: %s.")
+	}
+	return Task{Text: "Nothing. failoverd repairs it by itself."}
+}
+
+// advice returns the rule's own advice. The verdict's server is not put into it where that is the master: the advice means another one.
+func advice(product string, v topology.Verdict) string {
+	if v.Row().AboutMaster {
+		v.Server = ""
+	}
+	return sentence(v.Advice(product))
+}
+
+// taskForMissing lets a server wait for the morning while the chain would survive the loss of its master.
+func (s Situation) taskForMissing(v topology.Verdict, failed bool) Task {
+	what := fmt.Sprintf("find out why %s does not answer", v.Server)
+	if failed {
+		what = fmt.Sprintf("find out why %s failed", v.Server)
+	}
+	protected, _ := s.Seen.Protection()
+	if (protected || s.Seen.Chain.Policy.Durability != topology.SemiSync) && s.Seen.NoFailover() == "" {
+		return Task{Text: fmt.Sprintf("Nothing now. Later, %s, and start it: it rejoins by itself.", what)}
+	}
+	return startServer(s.Seen.Chain, v.Server, "Until it is back, the product may not survive another failure.")
+}
+
+func startServer(chain topology.Chain, name, why string) Task {
+	server, _ := chain.Server(name)
+	t := Task{Needed: true, Command: "systemctl start mysql"}
+	t.Text = fmt.Sprintf("Start %s again, for example with %q on %s. %s", name, t.Command, server.Host, why)
+	return t
+}
+
+// taskAfterLoss says how to get back writes that an entry lost, or may have.
+func (s Situation) taskAfterLoss(e *journal.Entry, past story) Task {
+	chain, saving := s.Seen.Chain, e
+	if e.FailedOver() {
+		saving = past.savedAfter(e)
+	}
+	answer := s.lostBy(e, past).Answer
+	_, known := chain.Server(e.From)
+	switch {
+	case answer == topology.No:
+		return Task{}
+	case saving != nil && saving.Saved() != nil && answer == topology.Yes:
+		return run("history "+chain.Product, "Read the saved transactions in %[2]s, and repeat at the master those that you need. "+
+			"%[1]s has the details.", strings.TrimSuffix(saving.Saved().Where, "."))
+	case e.FailedOver() && wasUnprotected(e) && known && !s.Seen.Up(e.From) && past.returnOf(e) == nil:
+		return startServer(chain, e.From, "Keep its disk: it may hold writes that no other server has.")
+	case answer == topology.Yes:
+		return run("history "+chain.Product, "Tell the owners of the data. %s has the details.")
+	}
+	return Task{}
+}

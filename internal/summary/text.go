@@ -1,0 +1,63 @@
+package summary
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api/console"
+)
+
+// The four questions, as every output labels its answers.
+const (
+	AskHappened = "What happened"
+	AskWrites   = "Writes work"
+	AskLost     = "Anything lost"
+	AskDo       = "What to do"
+)
+
+// Line is one question with its answer.
+type Line struct{ Question, Answer string }
+
+// Lines returns the four questions with their answers. A zero now leaves out how long ago things happened, for a text that is kept.
+func (s Summary) Lines(now time.Time) []Line {
+	return []Line{{AskHappened, s.HappenedText(now)}, {AskWrites, s.Writes.Text}, {AskLost, s.Lost.Text}, {AskDo, s.Do.Text}}
+}
+
+// HappenedText returns all that happened as sentences, each with its time and plan.
+func (s Summary) HappenedText(now time.Time) string {
+	if len(s.Happened) == 0 {
+		return "No failover or switchover in the last 24 hours."
+	}
+	var parts []string
+	for _, h := range s.Happened {
+		parts = append(parts, h.Dated(now))
+	}
+	return strings.Join(parts, " ")
+}
+
+// Dated returns the text after its time and plan, such as "2026-03-01 03:12:09 UTC (2 min ago), plan 7: Master db1 failed, …".
+func (h Happening) Dated(now time.Time) string {
+	if h.At.IsZero() {
+		return h.Text
+	}
+	when := h.At.UTC().Format("2006-01-02 15:04:05 MST")
+	if !now.IsZero() {
+		when += fmt.Sprintf(" (%s ago)", console.Age(max(now.Sub(h.At).Milliseconds(), 0))) // the clocks of two machines differ
+	}
+	if h.Plan != 0 {
+		when += fmt.Sprintf(", plan %d", h.Plan)
+	}
+	return when + ": " + h.Text
+}
+
+// sentence ends a text with a full stop.
+func sentence(text string) string { return strings.TrimRight(text, ". ") + "." }
+
+// count is "1 transaction" or "2 transactions".
+func count(n int64, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
+}

@@ -1,0 +1,59 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// LastProtection says whether the chain was protected when its master failed. It is evidence for people, and decides nothing.
+type LastProtection struct {
+	// Held is true if the master's last status probe proves that each acknowledged write was on two servers. Why says what is missing.
+	Held bool   `json:"held"`
+	Why  string `json:"why,omitempty"`
+}
+
+// LastProtection judges by the master's last status probe, also by one from before the latest plan or election. Where the chain was
+// not protected, committed is what the master had executed then.
+func (p *Assessment) LastProtection() (protection LastProtection, committed GTIDSet) {
+	c := p.Case
+	c.Settled = 0
+	last := c.Digest()
+	why := last.gapAtLastProbe()
+	// A master that restarted also shows transactions that nobody acknowledged, and one with a new UUID shows those of other data.
+	if f := last.seen[p.master.Name].facts; why != "" && f != nil && f.Open() && f.UUID == p.master.UUID {
+		committed = f.Executed.Minus(p.Chain.Retired)
+	}
+	return LastProtection{Held: why == "", Why: why}, committed
+}
+
+// gapAtLastProbe is what Protection asks, without what the master's failure has ended: its answers, and its replicas' links.
+func (p *Assessment) gapAtLastProbe() string {
+	master, m := p.master.Name, p.seen[p.master.Name]
+	switch f := m.facts; {
+	case p.Chain.Policy.Durability != SemiSync:
+		return "durability was " + string(p.Chain.Policy.Durability)
+	case p.Chain.Alone():
+		return master + " acknowledged alone (aloneAfter)"
+	case f == nil || m.factsAge > m.unanswered+looksTooOld:
+		return "the watchers have no status probe of " + master + " from its last seconds"
+	case !f.Open() && !f.Source.On:
+		return master + " had restarted before its last status probe"
+	case !f.Source.Enabled || !f.Source.On:
+		return "semi-sync was off on " + master
+	case f.Source.Acks > 0 && f.Source.Acks < p.Chain.AcksNeeded():
+		return fmt.Sprintf("%s waited for %d acknowledgements instead of %d", master, f.Source.Acks, p.Chain.AcksNeeded())
+	case f.Source.Clients < p.Chain.AcksNeeded():
+		return "too few ackers were attached to " + master
+	case len(p.Chain.UnknownAckers) > 0 || f.Source.Clients > max(len(p.Chain.Ackers), len(f.Replicas)) ||
+		slices.ContainsFunc(f.Replicas, p.acksFromOutside):
+		return fmt.Sprintf("a replica other than {%s} acknowledged for %s", join(p.Chain.Ackers), master)
+	}
+	return cmp.Or(p.ackersVouch(), p.rolesMet())
+}
+
+// acksFromOutside says that a replica of the master has semi-sync on and is not in the acker set.
+func (p *Assessment) acksFromOutside(r Replica) bool {
+	s := p.member(r)
+	return r.SemiSync && (s == nil || !p.Chain.IsAcker(s.Name))
+}

@@ -1,0 +1,136 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Answer is what a question gets that recent facts may not settle. The values are a wire format.
+type Answer string
+
+// The answers.
+const (
+	Yes     Answer = "yes"
+	No      Answer = "no"
+	Unknown Answer = "unknown"
+)
+
+// Claim is an answer with its reason.
+type Claim struct {
+	Answer Answer `json:"answer"`
+	// Text is one or more whole sentences that begin with the answer. It may be printed alone.
+	Text string `json:"text"`
+}
+
+// Claimf returns a claim whose text is the answer's word, and then the formatted sentences.
+func Claimf(answer Answer, format string, args ...any) Claim {
+	word := map[Answer]string{Yes: "Yes", No: "No", Unknown: "Unknown"}[answer]
+	return Claim{Answer: answer, Text: word + ". " + fmt.Sprintf(format, args...)}
+}
+
+// hangsAfter is how long a write probe may take at a master that commits.
+const hangsAfter = Duration(2 * time.Second)
+
+// Writes says whether the master commits its clients' writes now. Yes needs a majority of fresh views and a recent status probe.
+func (p *Assessment) Writes() Claim {
+	master, m := p.master.Name, p.seen[p.master.Name]
+	if m == nil {
+		return Claimf(No, "The product has no master.")
+	}
+	if f, blind := tooFewViews(p); blind {
+		return Claimf(Unknown, "Only %s.", f.why)
+	}
+	for _, s := range p.Chain.Servers {
+		if other := p.seen[s.Name]; other != m && s.Standing != Maintenance && other.recent() && other.facts.Open() &&
+			p.examinedSincePromotion(other) && (s.Standing == In || p.masterFacts() == nil) {
+			return Claimf(Unknown, "%s is writable, but %s is the master.", s.Name, master)
+		}
+	}
+	if !m.up() || p.masterMissed() {
+		return p.writesAtSilentMaster()
+	}
+	if m.hanging >= hangsAfter {
+		return Claimf(No, "Master %s answers, but commits nothing.", master)
+	}
+	if m.facts == nil || m.factsAge > looksTooOld || !p.examinedSincePromotion(m) {
+		return Claimf(Unknown, "Master %s answers, but it has no recent status probe.", master)
+	}
+	return p.writesByFacts(m.facts)
+}
+
+// examinedSincePromotion says that the server's facts are younger than its present seat.
+func (p *Assessment) examinedSincePromotion(s *seen) bool {
+	return p.Chain.Last == nil || s.factsAge.Std() <= p.Now.Sub(p.Chain.Last.At).Abs()
+}
+
+// writesAtSilentMaster answers for a master that most watchers cannot query. Its clients may still reach it.
+func (p *Assessment) writesAtSilentMaster() Claim {
+	m := p.seen[p.master.Name]
+	_, _, dead := p.dead()
+	_, alone := p.deadNoReplicas()
+	switch {
+	case dead:
+		return Claimf(No, "Master %s answers neither the watchers nor its replicas.", p.master.Name)
+	case alone && p.masterRefused():
+		return Claimf(No, "Master %s refuses connections.", p.master.Name)
+	case m.offline > 0:
+		return Claimf(No, "Master %s is in offline mode.", p.master.Name)
+	}
+	return Claimf(Unknown, "Master %s is %s. Its clients may still reach it.", p.master.Name, m.contacts(p.Watchers))
+}
+
+func (p *Assessment) writesByFacts(f *Facts) Claim {
+	master := p.master.Name
+	waits := f.Source.On && !p.Chain.Alone()
+	switch {
+	case f.Offline:
+		return Claimf(No, "Master %s is in offline mode.", master)
+	case !f.Open():
+		return Claimf(No, "Master %s is read-only.", master)
+	case f.WritesHeldBy != "":
+		return Claimf(No, "The global read lock at %s is held by %s.", master, f.WritesHeldBy)
+	case p.Stalled() >= stallTimeout, waits && f.Source.Clients < max(f.Source.Acks, 1):
+		return Claimf(No, "Commits at %s wait for an acknowledgement.", master)
+	case f.HangingCommits > 0:
+		return Claimf(No, "Commits hang at %s.", master)
+	case p.Stalled() > 0, waits && !p.enoughAckersAnswer(f):
+		return Claimf(Unknown, "Master %s is writable, but its commits may wait for an acknowledgement.", master)
+	case f.ConnectionsFull, f.LoginsHeldBy != "":
+		return Claimf(Unknown, "Master %s is writable, but new clients cannot log in.", master)
+	case p.LostData():
+		return Claimf(Unknown, "Master %s is writable, but it has lost data.", master)
+	case !p.Published:
+		return Claimf(Yes, "%s is the master. The published config is not up to date yet.", master)
+	}
+	return Claimf(Yes, "%s is the master.", master)
+}
+
+// enoughAckersAnswer looks past the master's count of its semi-sync clients, which includes one that froze while nobody wrote.
+func (p *Assessment) enoughAckersAnswer(master *Facts) bool {
+	able := 0
+	for _, s := range p.seen {
+		if s.up() && s.facts != nil && s.facts.ReplicaSemiSync && p.sourceOf(s.facts) == p.of(p.master.Name) && s.facts.Link.IO == On {
+			able++
+		}
+	}
+	return able >= max(master.Source.Acks, 1)
+}
+
+// TroubleFor is how long the master has been missed, read-only by hand, or without a commit. It is 0 when none of that is so.
+func (p *Assessment) TroubleFor() Duration {
+	m := p.seen[p.master.Name]
+	if m == nil {
+		return 0
+	}
+	return slices.Max([]Duration{m.unanswered, m.stalled, m.hanging, m.byHand})
+}
+
+// TooFewViews says that less than a majority of the watchers have a fresh view of the master.
+func (p *Assessment) TooFewViews() bool {
+	if p.seen[p.master.Name] == nil {
+		return true
+	}
+	_, blind := tooFewViews(p)
+	return blind
+}
