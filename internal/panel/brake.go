@@ -6,19 +6,26 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/panel/login"
 )
 
 // brakeView is the page of the brake, which is about all products.
 type brakeView struct {
-	api.Brake
-	Mode    string
-	May     bool
+	// Form says that the form is shown, and Given is what stands in it.
+	Form    bool
+	Given   api.BrakeRequest
 	Modes   []length
 	Lengths []length
 	Problem *api.Error
 }
 
-var brakePage = page{path: "/brake", template: "brake", title: "Brake", view: func(v *visit) (any, error) { return v.brake(nil) }}
+var brakePage = page{path: "/brake", template: "brake", title: "Brake", parts: brakeParts, view: func(v *visit) (any, error) {
+	if !v.person.Sees("") {
+		return nil, api.Errorf(api.Forbidden, "The brake is about all products, and you see some of them.")
+	}
+	return brakeView{Form: v.person.May(journal.Admin, ""), Given: api.BrakeRequest{Mode: v.now.Brake.Mode}, Modes: brakeModes,
+		Lengths: lengths}, nil
+}}
 
 var brakeModes = []length{
 	{string(journal.BrakeWatch), "holds when too many products fail over at once"},
@@ -26,12 +33,11 @@ var brakeModes = []length{
 	{string(journal.BrakeOff), "holds none"},
 }
 
-func (v *visit) brake(problem *api.Error) (any, error) {
+func brakeParts(v *visit) []part {
 	if !v.person.Sees("") {
-		return nil, api.Errorf(api.Forbidden, "The brake is about all products, and you see some of them.")
+		return nil
 	}
-	return brakeView{Brake: v.now.Brake, Mode: string(v.now.Brake.Mode), May: v.person.May(journal.Admin, ""), Modes: brakeModes,
-		Lengths: lengths, Problem: problem}, nil
+	return []part{{id: "brake-state", template: "brake-state", view: func() any { return v.now.Brake }}}
 }
 
 // brakeText says what the brake does where all products are shown. One product alone never needs it.
@@ -51,20 +57,24 @@ func brakeText(v *visit) string {
 
 func (p *panel) setBrake(w http.ResponseWriter, r *http.Request) {
 	v := p.visit(r, p.hub.look(r.Context(), 0))
+	if err := p.parseForm(w, r); err != nil {
+		p.Logger.Warn("panel request refused", "person", v.person.Name, "order", "brake", "from", r.RemoteAddr, "error", err)
+		return
+	}
+	given := api.BrakeRequest{Mode: journal.BrakeMode(r.PostForm.Get("mode")), Reason: r.PostForm.Get("reason"), For: r.PostForm.Get("for")}
+	sent := brakeView{Form: true, Given: given, Modes: brakeModes, Lengths: lengthsWith(given.For)}
+	if r.PostForm.Has(login.ShowOnly) {
+		p.show(w, v, http.StatusOK, brakePage, sent)
+		return
+	}
 	err := error(api.Errorf(api.Forbidden, "The brake takes the role admin for all products. Nothing was changed."))
 	if v.person.May(journal.Admin, "") {
-		r.Body = http.MaxBytesReader(w, r.Body, maxForm)
-		_, err = p.Client.SetBrake(api.OnBehalfOf(r.Context(), v.person.Name),
-			api.BrakeRequest{Mode: journal.BrakeMode(r.PostFormValue("mode")), Reason: r.PostFormValue("reason"), For: r.PostFormValue("for")})
+		_, err = p.Client.SetBrake(api.OnBehalfOf(r.Context(), v.person.Name), given)
 	}
 	if err != nil {
 		p.Logger.Warn("panel request refused", "person", v.person.Name, "order", "brake", "from", r.RemoteAddr, "error", err)
-		view, cannot := v.brake(errorOf(err))
-		if cannot != nil {
-			p.fail(w, r, err)
-			return
-		}
-		p.show(w, v, errorOf(err).Status(), brakePage, view)
+		sent.Problem = errorOf(err)
+		p.show(w, v, sent.Problem.Status(), brakePage, sent)
 		return
 	}
 	p.Logger.Info("panel request accepted", "person", v.person.Name, "order", "brake")

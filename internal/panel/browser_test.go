@@ -60,31 +60,37 @@ var samplePages = map[string]string{
 	"recovery": "/plans/2", "brake": "/brake", "explanation": "/products/payments/explanation", "nothing": "/products/none",
 }
 
+// accessible checks the open page in each look: axe finds nothing, and neither the page nor its navigation is wider than the window.
+func accessible(t *testing.T, b *browser.Browser, name string) {
+	t.Helper()
+	b.Do(chromedp.Evaluate(axe(t), nil))
+	for i, l := range looks {
+		b.As(l)
+		rules := `{}`
+		if i > 0 { // what else there is depends on neither colours nor sizes
+			rules = `{runOnly: ['color-contrast', 'target-size', 'scrollable-region-focusable']}`
+		}
+		var wide int64
+		var found []string
+		b.Do(chromedp.Evaluate(`Math.max(document.documentElement.scrollWidth,
+			...Array.from(document.querySelectorAll('.top nav a'), a => Math.ceil(a.getBoundingClientRect().right)))`, &wide),
+			chromedp.Evaluate(`axe.run(document, `+rules+`).then(r => r.violations.map(v => v.id + ': ' + v.nodes.map(n => n.html.slice(0, `+
+				`160) + ' ' + n.failureSummary).join(' | ')))`, &found,
+				func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
+		assert.LessOrEqual(t, wide, l.Width, "%s (%s) is too wide", name, l)
+		assert.Empty(t, found, "%s (%s)", name, l)
+	}
+}
+
 func TestEveryPageInABrowser(t *testing.T) {
 	b, url, _ := browse(t, sampleWorld(t))
 	b.As(looks[0])
 	b.Click("button")
 	b.Sees("need you")
-	checker := axe(t)
 	for name, path := range samplePages {
 		b.Do(chromedp.Navigate(url + path))
 		b.Holds("!document.querySelector('#why > p > a')") // what a page loads by itself is there
-		b.Do(chromedp.Evaluate(checker, nil))
-		for i, l := range looks {
-			b.As(l)
-			rules := `{}`
-			if i > 0 { // what else there is depends on neither colours nor sizes
-				rules = `{runOnly: ['color-contrast', 'target-size', 'scrollable-region-focusable']}`
-			}
-			var wide int64
-			var found []string
-			b.Do(chromedp.Evaluate("document.documentElement.scrollWidth", &wide),
-				chromedp.Evaluate(`axe.run(document, `+rules+`).then(r => r.violations.map(v => v.id + ': ' + v.nodes.map(n => n.html.slice(0, `+
-					`160) + ' ' + n.failureSummary).join(' | ')))`, &found,
-					func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
-			assert.LessOrEqual(t, wide, l.Width, "%s (%s) is too wide", name, l)
-			assert.Empty(t, found, "%s (%s)", name, l)
-		}
+		accessible(t, b, name)
 	}
 	assert.Empty(t, slices.DeleteFunc(b.Complaints(), func(said string) bool { return strings.Contains(said, "404") }),
 		"but of the page that is not there")
@@ -107,6 +113,8 @@ func TestAnOpenPageGoesOnByItself(t *testing.T) {
 	b.Holds(`document.querySelector('.fleet').innerText.startsWith('accounts')`)
 	w.backend.Lose()
 	b.Sees("No watcher leads.")
+	b.Sees("0 healthy")
+	b.Holds(looksStale)
 	assert.Empty(t, b.Complaints())
 	require.NoError(t, sessions.EndSession(t.Context(), sessions.Sessions()[0].ID()))
 	b.Sees("You need a link to log in.")

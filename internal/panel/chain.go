@@ -23,8 +23,9 @@ type drawing struct {
 type node struct {
 	X, Y         int
 	Name, Detail string
-	Zone, State  string // classes
-	Master       bool
+	// Zone is the class of the band at its foot, which has ZoneName on it. State is the class of the box.
+	Zone, ZoneName, State string
+	Master                bool
 }
 
 // link leads from a source to its replica.
@@ -32,7 +33,7 @@ type link struct{ Path, State string }
 
 // Sizes of the picture, in its own units. The texts in it are 12 and 10 units high.
 const (
-	nodeWidth, nodeHeight = 108, 36
+	nodeWidth, nodeHeight = 108, 50
 	gapX, gapY            = 18, 10
 	nameRunes             = 13
 	detailRunes           = 17
@@ -52,12 +53,8 @@ func draw(servers []api.Server, zones []string) drawing {
 		state := stateOf(s)
 		x, y := column*(nodeWidth+gapX)+1, row*(nodeHeight+gapY)+1
 		d.Width, d.Height = max(d.Width, x+nodeWidth+1), max(d.Height, y+nodeHeight+1)
-		detail := string(s.Seat)
-		if s.Zone != "" {
-			detail += " · " + s.Zone
-		}
-		d.Nodes = append(d.Nodes, node{X: x, Y: y, Name: console.Cut(s.Name, nameRunes), Detail: console.Cut(detail, detailRunes),
-			Zone: zoneClass(s.Zone, zones), State: state.Class, Master: s.Seat == topology.Master})
+		d.Nodes = append(d.Nodes, node{X: x, Y: y, Name: console.Cut(s.Name, nameRunes), Detail: string(s.Seat),
+			Zone: zoneClass(s.Zone, zones), ZoneName: console.Cut(s.Zone, detailRunes), State: state.Class, Master: s.Seat == topology.Master})
 		words = append(words, fmt.Sprintf("%s %s: %s", s.Seat, s.Name, state.Word))
 		first := true
 		for _, replica := range inOrder(servers) {
@@ -98,8 +95,9 @@ func inOrder(servers []api.Server) []api.Server {
 	})
 }
 
-// zoneColours is how many colours the styles have for zones. What is beyond shares them: the name stands beside each.
-const zoneColours = 8
+// zoneColours is how many colours the styles have for zones. None is red, amber or green. Further zones share them:
+// the name stands beside each.
+const zoneColours = 6
 
 func zoneClass(zone string, zones []string) string {
 	at, found := slices.BinarySearch(zones, zone)

@@ -1,9 +1,12 @@
 package panel
 
 import (
+	"encoding/hex"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -34,4 +37,16 @@ func TestEveryServerIsDrawnOnce(t *testing.T) {
 	d := draw([]api.Server{server("m", topology.Master, "a", ""), server("lost", topology.Slave, "a", "gone"),
 		server("one", topology.Slave, "a", "two"), server("two", topology.Slave, "a", "one")}, []string{"a"})
 	assert.Len(t, d.Nodes, 4)
+}
+
+func TestNoZoneHasTheColourOfAState(t *testing.T) {
+	styles, err := static.ReadFile("static/panel.css")
+	require.NoError(t, err)
+	colours := regexp.MustCompile(`--z\d?(?:-line)?: #(\w{6})`).FindAllSubmatch(styles, -1)
+	require.Len(t, colours, (zoneColours+1)*2*2, "a fill and a line, light and dark")
+	for _, colour := range colours {
+		rgb, err := hex.DecodeString(string(colour[1]))
+		require.NoError(t, err)
+		assert.Greater(t, rgb[2], max(rgb[0], rgb[1]), "%s: red, amber and green have little blue", colour[0])
+	}
 }

@@ -22,6 +22,8 @@ type tally struct {
 	Query      string
 	// Brake is what the brake does, for people who see all products.
 	Brake string
+	// Watchers says how many of them answer, empty while nothing is known. When some do not, they count as one that needs a person.
+	Watchers string
 }
 
 type levelCount struct {
@@ -44,6 +46,10 @@ func fleetParts(v *visit) []part {
 			if p.matches(query) {
 				t.Found++
 			}
+		}
+		t.Counts[needsYou].N = v.problems().Needs
+		if answering := v.now.Answering(); answering.Voters() > 0 {
+			t.Watchers = answering.String()
 		}
 		return t
 	}}}

@@ -67,3 +67,31 @@ func TestManyProductsTakeNoMoreTimeEach(t *testing.T) {
 	few := shows(20)
 	assert.Less(t, shows(200), 50*few, "ten times as many; were each compared with all others, it would be a hundred times as long")
 }
+
+func TestASilentWatcherNeedsAPerson(t *testing.T) {
+	w := newWorld(t, "shop")
+	w.backend.Members[2].LastContactMs = 18_000
+	assert.Contains(t, words(w.page("/")), "1 needs you 1 healthy 2 of 3 watchers answer.")
+	assert.Contains(t, words(w.page("/history")), "2 of 3 watchers answer : w3 does not answer")
+	assert.Contains(t, words(w.page("/watchers")), "w1 leads 10.0.0.11:7481 w2 follows 10.0.0.12:7481 w3 does not answer")
+}
+
+func TestNothingIsHealthyWithoutALeader(t *testing.T) {
+	w := newWorld(t, "shop")
+	w.backend.Lose()
+	text := words(w.page("/"))
+	assert.Contains(t, text, "NOT LIVE – Fleet")
+	assert.Contains(t, text, "1 unknown 0 healthy")
+	assert.NotContains(t, text, "Healthy")
+}
+
+func TestProblemsAreThoseOfThePersonsProducts(t *testing.T) {
+	products := []string{"a1", "a2", "a3", "a4", "shop"}
+	w := newWorld(t, products...)
+	for _, name := range products {
+		w.backend.See(name, apitest.LostViews(name, "db3")...)
+	}
+	assert.Contains(t, words(w.page("/history")), "a3 (server missing) and 2 more")
+	w.person.Products = []string{"shop"}
+	assert.Contains(t, words(w.page("/history")), "Attention: shop (server missing) As of")
+}

@@ -38,6 +38,14 @@ func (s *snapshot) product(name string) (product, bool) {
 	return s.products[at], true
 }
 
+// ageMs is how old the content is, -1 when there is none. It goes by the wall clock too, which runs on while a laptop sleeps.
+func (s *snapshot) ageMs(now time.Time) int64 {
+	if s.at.IsZero() {
+		return -1
+	}
+	return max(now.Sub(s.at), now.Round(0).Sub(s.at)).Milliseconds()
+}
+
 // hub asks the watchers for all pages together: at once when the journal moved, and else
 // once a second, for as long as a page is open.
 type hub struct {
@@ -79,7 +87,7 @@ func (h *hub) look(ctx context.Context, atMost time.Duration) *snapshot {
 	h.asking.Lock()
 	defer h.asking.Unlock()
 	last, _ := h.current()
-	if last.tried.After(called.Add(-atMost)) {
+	if enough := called.Add(-atMost); last.tried.After(enough) && last.tried.After(enough.Round(0)) { // by both clocks: see ageMs
 		return last
 	}
 	next := h.ask(context.WithoutCancel(ctx), *last)

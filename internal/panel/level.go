@@ -19,15 +19,16 @@ const (
 	needsYou level = iota
 	acting
 	atRisk
+	unknown // no leader has judged it
 	healthy
 )
 
 // Class is the level's class in the styles.
-func (l level) Class() string { return []string{"needs", "acting", "risk", "healthy"}[l] }
+func (l level) Class() string { return []string{"needs", "acting", "risk", "unknown", "healthy"}[l] }
 
 // Word is the level as people read it.
 func (l level) Word() string {
-	return []string{"Needs you", "In progress", "At risk", "Healthy"}[l]
+	return []string{"Needs you", "In progress", "At risk", "Unknown", "Healthy"}[l]
 }
 
 // judgement is what a person has to know first of a product.
@@ -92,6 +93,8 @@ func judge(p api.Product, brake api.Brake) judgement {
 		j.Level, j.Does = needsYou, "failoverd "+p.Would
 	case v.Action == topology.Alert || v.Row().BlocksFailover != "":
 		j.Level, j.Does = needsYou, "failoverd waits for a person"
+	case v.Row().Name == "" && v.Action == topology.None:
+		j.Level = unknown
 	case v.Rule == topology.RuleProtectionUnproved:
 		j.Level, j.Title = atRisk, "not protected"
 	case v.Action == topology.Wait:

@@ -2,7 +2,6 @@ package panel
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"hash/fnv"
 	"net/http"
@@ -12,12 +11,22 @@ import (
 	"time"
 )
 
-// aliveEvery is how often an open page hears that its connection still works.
-const aliveEvery = 10 * time.Second
+const (
+	// beatEvery is how often at least an open page hears how old its content is. static/live.js counts on it.
+	beatEvery = 500 * time.Millisecond
+	// writeWithin is how long a browser may take to accept an event.
+	writeWithin = 10 * time.Second
+)
+
+// framePath is the path below /live of the stream for pages that have no parts of their own.
+const framePath = "/frame"
 
 // liveURL is where the changes come from to a page that looks like this.
-func liveURL(r *http.Request, now *snapshot, pieces []piece, boot string) string {
+func liveURL(r *http.Request, one page, now *snapshot, pieces []piece, boot string) string {
 	query := url.Values{"since": {position(boot, now)}, "shape": {shapeOf(pieces)}}
+	if one.parts == nil {
+		return "/live" + framePath + "?" + query.Encode()
+	}
 	for name, values := range r.URL.Query() {
 		if !query.Has(name) {
 			query[name] = values
@@ -41,13 +50,14 @@ func shapeOf(pieces []piece) string {
 	return strconv.FormatUint(all, 36)
 }
 
-// live sends the parts of a page whenever they look different.
+// live sends the parts of a page whenever they look different. A beat follows once the page has all of a snapshot, so a
+// page whose rendering hangs hears none.
 func (p *panel) live(one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer p.hub.open()()
 		from := r.URL.Query().Get("since")
 		if last := r.Header.Get("Last-Event-ID"); last != "" {
-			from = last // the browser connects again
+			from = last // a page of an earlier release connects again
 		}
 		since := uint64(0)
 		if boot, number, _ := strings.Cut(from, "-"); boot == p.hub.boot {
@@ -57,9 +67,9 @@ func (p *panel) live(one page) http.Handler {
 		w.Header().Set("X-Accel-Buffering", "no") // a proxy in between is not to wait for more
 		control := http.NewResponseController(w)
 		text := []byte("retry: 1000\n\n")
-		alive := time.NewTicker(aliveEvery)
-		defer alive.Stop()
-		reload := false
+		beat := time.NewTicker(beatEvery)
+		defer beat.Stop()
+		began, reload := time.Now(), false
 		for {
 			now, next := p.hub.current()
 			pieces := p.parts.all(now, p.visit(r, now).partsOf(one))
@@ -71,8 +81,12 @@ func (p *panel) live(one page) http.Handler {
 				text = append(text, fmt.Sprintf("id: %s\nevent: parts\n%s\n", position(p.hub.boot, now), changed)...)
 			}
 			since = now.number
+			if !reload {
+				text = fmt.Appendf(text, "event: beat\ndata: {\"ageMs\":%d,\"sentMs\":%d}\n\n", now.ageMs(p.Now()),
+					time.Since(began).Milliseconds())
+			}
 			if len(text) > 0 {
-				_ = control.SetWriteDeadline(time.Now().Add(aliveEvery))
+				_ = control.SetWriteDeadline(time.Now().Add(writeWithin))
 				if _, err := w.Write(text); err != nil {
 					return
 				}
@@ -81,8 +95,7 @@ func (p *panel) live(one page) http.Handler {
 			}
 			select {
 			case <-next:
-			case <-alive.C:
-				text = append(text, ": alive\n\n"...)
+			case <-beat.C:
 			case <-r.Context().Done():
 				return
 			}
@@ -105,34 +118,4 @@ func changes(pieces []piece, since uint64) []byte {
 		}
 	}
 	return out.Bytes()
-}
-
-// watch says whether the page is live, and what it means when it is not.
-type watch struct {
-	// State is live, leaderless or lost.
-	State string
-	// Leader is the watcher that leads, and Watcher the one that answered.
-	Leader, Watcher string
-	// At is when what is shown was true, and Ago how many seconds that is.
-	At  time.Time
-	Ago int64
-	// Why says why nobody answers.
-	Why string
-}
-
-func (v *visit) watch() any {
-	now := v.now
-	w := watch{State: "live", Leader: now.Leader.ID, Watcher: now.Watcher}
-	switch {
-	case now.lost != "":
-		w = watch{State: "lost", At: now.at, Why: now.lost}
-	case !now.Leads:
-		w = watch{State: "leaderless", Watcher: now.Watcher, At: now.led}
-	default:
-		w.Leader = cmp.Or(w.Leader, w.Watcher)
-	}
-	if !w.At.IsZero() {
-		w.Ago = int64(v.Now().Sub(w.At) / time.Second)
-	}
-	return w
 }

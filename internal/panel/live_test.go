@@ -40,9 +40,9 @@ func TestAPageHearsOnlyWhatChanged(t *testing.T) {
 
 	again := w.open("/", c.id) // the browser lost its connection, and nothing happened
 	w.backend.See("blog", apitest.LostViews("blog", "db3")...)
-	assert.NotContains(t, until(t, again, "blog Needs you").html, "shop")
+	assert.NotContains(t, until(t, again, "blog Needs you").html, idOf("p", "shop"))
 	all := w.open("/", "another-1") // the watcher was started anew meanwhile
-	assert.Contains(t, until(t, all, "blog Needs you").html, "shop")
+	assert.Contains(t, until(t, all, "blog Needs you").html, idOf("p", "shop"))
 }
 
 func TestAPageWithOtherElementsIsLoadedAnew(t *testing.T) {
@@ -66,6 +66,5 @@ func TestAPageSaysThatNobodyLeadsOrAnswers(t *testing.T) {
 	w.watcher.CloseClientConnections()
 	w.watcher.Close()
 	until(t, heard, "No watcher answers. This is how it was at")
-	until(t, heard, "seconds ago")
 	assert.Contains(t, words(w.page("/products/shop")), "No watcher answers. This is how it was at")
 }

@@ -1,11 +1,13 @@
 package panel
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -14,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/panel/login"
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
@@ -27,6 +30,8 @@ type form struct {
 	Reason, Length, Named bool
 	Later                 bool
 	Lengths               []length
+	// Sent says that the form comes back filled in. It then shows every field, whether the order is possible or not.
+	Sent bool
 	// Problem says why the order was refused that was just given, nil when none was.
 	Problem *api.Error
 	// Given is what the person filled in, Epoch and Plan what the page shows.
@@ -48,6 +53,14 @@ type option struct {
 type length struct{ Value, Text string }
 
 var lengths = []length{{"", "until somebody ends it"}, {"30m", "30 minutes"}, {"2h", "2 hours"}, {"8h", "8 hours"}, {"24h", "1 day"}}
+
+// lengthsWith are the lengths to choose from, with the one that was given.
+func lengthsWith(given string) []length {
+	if slices.ContainsFunc(lengths, func(l length) bool { return l.Value == given }) {
+		return lengths
+	}
+	return append(slices.Clone(lengths), length{given, given})
+}
 
 // tried is how long all dry runs for a page may take.
 const tried = 5 * time.Second
@@ -74,10 +87,13 @@ func (v *visit) mayOrder(o order, accept bool) error {
 	return api.Errorf(api.Forbidden, "%q takes the role %s, and you are %s. Nothing was changed.", o.title, role, v.person.Role)
 }
 
+// form is the page of an order with what is given. A server that was given stays chosen, whatever has become of it.
 func (v *visit) form(o order, given instruction, problem *api.Error) form {
-	p, _ := v.product()
-	f := form{Product: p.Name, Back: productURL(p.Name), Title: o.title, About: o.about, Question: o.question, Possible: true,
-		Reason: o.reason, Length: o.length, Later: o.later, Named: o.named, Lengths: lengths, Problem: problem, Given: given, Epoch: p.Epoch}
+	name := v.PathValue("product")
+	p, known := v.product()
+	f := form{Product: name, Back: productURL(name), Title: o.title, About: o.about, Question: o.question, Possible: true,
+		Reason: o.reason, Length: o.length, Later: o.later, Named: o.named, Lengths: lengthsWith(given.Length), Lossy: given.Accept,
+		Sent: v.Method == http.MethodPost, Problem: problem, Given: given, Epoch: p.Epoch}
 	if p.Open != nil {
 		f.Plan = p.Open.Plan.ID
 	}
@@ -87,16 +103,20 @@ func (v *visit) form(o order, given instruction, problem *api.Error) form {
 		}
 		return f
 	}
-	f.Choices, f.Possible = v.choices(o, p), false
-	chosen := -1
-	for i, c := range f.Choices {
-		if c.Possible && (chosen < 0 || c.Server == given.Server) {
-			chosen = i
-		}
-		f.Lossy = f.Lossy || len(c.Lost) > 0
+	if known && v.mayOrder(o, false) == nil {
+		f.Choices = v.choices(o, p)
+	}
+	f.Lossy = f.Lossy || slices.ContainsFunc(f.Choices, func(c option) bool { return len(c.Lost) > 0 })
+	chosen := slices.IndexFunc(f.Choices, func(c option) bool { return c.Possible })
+	f.Possible = chosen >= 0
+	if given.Server != "" || f.Sent {
+		chosen = slices.IndexFunc(f.Choices, func(c option) bool { return c.Server == given.Server && (c.Possible || f.Sent) })
+	}
+	if chosen < 0 && f.Sent && given.Server != "" {
+		chosen, f.Choices = len(f.Choices), append(f.Choices, option{Server: given.Server})
 	}
 	if chosen >= 0 {
-		f.Choices[chosen].Chosen, f.Possible = true, true
+		f.Choices[chosen].Chosen = true
 	}
 	return f
 }
@@ -166,46 +186,37 @@ func errorOf(err error) *api.Error {
 // maxForm is the longest form that is read.
 const maxForm = 64 << 10
 
-// give carries out what a person filled in.
+// parseForm reads a form that was sent. If it cannot, it answers the request itself and returns why.
+func (p *panel) parseForm(w http.ResponseWriter, r *http.Request) error {
+	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+	err := r.ParseForm()
+	if err != nil {
+		status := http.StatusBadRequest
+		if _, tooLong := errors.AsType[*http.MaxBytesError](err); tooLong {
+			status = http.StatusRequestEntityTooLarge
+		}
+		p.refusal(w, r, status, &api.Error{Message: "The form was not understood. Nothing was changed."})
+	}
+	return err
+}
+
+// give carries out what a person filled in. Every refusal shows the form again, as it was sent.
 func (p *panel) give(o order, one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v := p.visit(r, p.hub.look(r.Context(), 0))
-		product, known := v.product()
-		if !known {
-			p.fail(w, r, noProduct(r.PathValue("product")))
-			return
-		}
-		r.Body = http.MaxBytesReader(w, r.Body, maxForm)
-		if err := r.ParseForm(); err != nil {
-			status := http.StatusBadRequest
-			if tooLong := new(http.MaxBytesError); errors.As(err, &tooLong) {
-				status = http.StatusRequestEntityTooLarge
-			}
+		if err := p.parseForm(w, r); err != nil {
 			p.refuse(v, o, err)
-			p.refusal(w, r, status, &api.Error{Message: "The form was not understood. Nothing was changed."})
 			return
 		}
-		a, err := read(r.PostForm, product.Name)
-		if forbidden := v.mayOrder(o, a.Accept); forbidden != nil {
-			p.refuse(v, o, forbidden)
-			p.fail(w, r, forbidden)
+		a, unread := read(r.PostForm, r.PathValue("product"))
+		err := cmp.Or(v.missingProduct(), v.mayOrder(o, a.Accept))
+		if err == nil && r.PostForm.Has(login.ShowOnly) {
+			p.show(w, v, http.StatusOK, one, v.form(o, a, nil))
 			return
 		}
-		if err == nil {
-			err = o.complete(a, r.PostForm)
-		}
-		to := productURL(product.Name)
-		if err == nil {
-			ctx := api.OnBehalfOf(r.Context(), v.person.Name)
-			if o.do != nil {
-				err = o.do(ctx, p.Client, a)
-			} else {
-				var reply api.PlanReply
-				reply, err = o.plan(ctx, p.Client, a)
-				if reply.Plan.ID != 0 { // else it is for later
-					to = "/plans/" + strconv.FormatUint(reply.Plan.ID, 10)
-				}
-			}
+		var to string
+		if err = cmp.Or(err, unread, o.complete(a), a.asPressed(r.PostForm.Get("when"))); err == nil {
+			to, err = o.carryOut(api.OnBehalfOf(r.Context(), v.person.Name), p.Client, a)
 		}
 		if err != nil {
 			p.refuse(v, o, err)
@@ -217,10 +228,22 @@ func (p *panel) give(o order, one page) http.Handler {
 			p.show(w, v, problem.Status(), one, v.form(o, a, &problem))
 			return
 		}
-		p.Logger.Info("panel request accepted", "person", v.person.Name, "order", o.name, "product", product.Name, "server", a.Server)
+		p.Logger.Info("panel request accepted", "person", v.person.Name, "order", o.name, "product", a.Product, "server", a.Server)
 		p.hub.look(r.Context(), 0) // the next page is to show it
 		http.Redirect(w, r, to, http.StatusSeeOther)
 	})
+}
+
+// carryOut sends the order to the watchers, and returns the address of the page that shows what comes of it.
+func (o order) carryOut(ctx context.Context, client *api.Client, a instruction) (string, error) {
+	if o.do != nil {
+		return productURL(a.Product), o.do(ctx, client, a)
+	}
+	reply, err := o.plan(ctx, client, a)
+	if reply.Plan.ID == 0 { // it is for later
+		return productURL(a.Product), err
+	}
+	return "/plans/" + strconv.FormatUint(reply.Plan.ID, 10), err
 }
 
 func (p *panel) refuse(v *visit, o order, err error) {
@@ -228,18 +251,16 @@ func (p *panel) refuse(v *visit, o order, err error) {
 		v.RemoteAddr, "error", err)
 }
 
-// read reads what was filled in.
+// read reads what was filled in. With an error it still returns all that was typed.
 func read(filled url.Values, product string) (instruction, error) {
 	a := instruction{Product: product, Server: filled.Get("server"), Reason: strings.TrimSpace(filled.Get("reason")),
-		Length: filled.Get("for"), Accept: filled.Get("accept") != ""}
-	if at := filled.Get("at"); at != "" {
-		var err error
-		if a.At, err = time.Parse("2006-01-02T15:04", at); err != nil {
-			return a, api.Errorf(api.BadRequest, "%q is not a time such as 2026-12-24T03:00. Nothing was changed.", at)
-		}
+		Length: filled.Get("for"), Accept: filled.Get("accept") != "", Name: strings.TrimSpace(filled.Get("name")),
+		Time: strings.TrimSpace(filled.Get("at"))}
+	var err error
+	if a.At, err = readTime(a.Time); err != nil {
+		return a, err
 	}
 	for name, to := range map[string]*uint64{"epoch": &a.Epoch, "plan": &a.Plan} {
-		var err error
 		if *to, err = strconv.ParseUint(filled.Get(name), 10, 64); err != nil {
 			return a, api.Errorf(api.BadRequest, "The form is not complete. Nothing was changed.")
 		}
@@ -248,7 +269,7 @@ func read(filled url.Values, product string) (instruction, error) {
 }
 
 // complete says what is missing.
-func (o order) complete(a instruction, filled url.Values) error {
+func (o order) complete(a instruction) error {
 	missing := ""
 	switch {
 	case o.servers != nil && a.Server == "":
@@ -257,7 +278,7 @@ func (o order) complete(a instruction, filled url.Values) error {
 		missing = "The form is not complete."
 	case o.reason && a.Reason == "":
 		missing = "Write a reason. Others read it in the history."
-	case o.named && strings.TrimSpace(filled.Get("name")) != a.Product:
+	case o.named && a.Name != a.Product:
 		missing = fmt.Sprintf("Type %s, the product's name, to confirm.", a.Product)
 	}
 	if missing == "" {

@@ -33,7 +33,9 @@ type order struct {
 // instruction is what a person filled in.
 type instruction struct {
 	Product, Server, Reason, Length string
-	Accept, DryRun                  bool
+	// Name is the product's name and Time the time, both as they were typed.
+	Name, Time     string
+	Accept, DryRun bool
 	// At is when it is to be done, zero for now.
 	At time.Time
 	// Epoch and Plan are the chain's epoch and its open plan as the person saw them.

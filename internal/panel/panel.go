@@ -10,7 +10,6 @@ import (
 	"html/template"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -24,7 +23,9 @@ import (
 type Config struct {
 	// Client asks the watchers. Orders carry the name of the person who is logged in.
 	Client *api.Client
-	Logger hclog.Logger
+	// ServedBy is the ID of the watcher that serves the panel, empty on a person's own machine.
+	ServedBy string
+	Logger   hclog.Logger
 	// Now is time.Now unless a test says otherwise.
 	Now func() time.Time
 }
@@ -61,7 +62,7 @@ func pages() []page {
 		{path: "/copies", template: "copies", title: "Backups", nav: "Backups", parts: copiesParts},
 		{path: "/config", template: "versions", title: "Published config", nav: "Config", view: versionsView},
 		{path: "/web-servers", template: "followers", title: "Web servers", nav: "Web servers", view: followersView},
-		{path: "/watchers", template: "watchers", title: "Watchers", nav: "Watchers", view: watchersView},
+		{path: "/watchers", template: "watchers", title: "Watchers", nav: "Watchers", parts: watchersParts, view: watchersView},
 		brakePage,
 		{path: "/products/{product}/explanation", template: "explanation", title: "Why", view: explanationView},
 	}
@@ -95,6 +96,7 @@ func New(cfg Config) http.Handler {
 			mux.Handle("GET /live"+one.path, p.live(one))
 		}
 	}
+	mux.Handle("GET /live"+framePath, p.live(page{}))
 	mux.HandleFunc("GET /plans/{plan}/report.md", p.report)
 	for _, o := range orders {
 		one := orderPage(o)
@@ -132,9 +134,9 @@ func (v *visit) product() (product, bool) {
 	return v.now.product(name)
 }
 
-// partsOf are those of a page, and the one that all pages have.
+// partsOf are those of a page, and those that all pages have.
 func (v *visit) partsOf(one page) []part {
-	parts := []part{{id: "watch", template: "watch", view: v.watch}}
+	parts := v.frameParts()
 	if one.parts != nil {
 		parts = append(parts, one.parts(v)...)
 	}
@@ -144,7 +146,17 @@ func (v *visit) partsOf(one page) []part {
 // serve answers with the whole page.
 func (p *panel) serve(one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		p.show(w, p.visit(r, p.hub.look(r.Context(), recent)), http.StatusOK, one, nil)
+		v := p.visit(r, p.hub.look(r.Context(), recent))
+		var view any
+		err := v.missingProduct()
+		if err == nil && one.view != nil {
+			view, err = one.view(v)
+		}
+		if err != nil {
+			p.fail(w, r, err)
+			return
+		}
+		p.show(w, v, http.StatusOK, one, view)
 	})
 }
 
@@ -167,59 +179,21 @@ func (c content) Part(name string) template.HTML {
 	return template.HTML(out.String()) // made by our own templates
 }
 
-// frame is what the layout gets.
-type frame struct {
-	Title   string
-	Nav     []navItem
-	Person  login.Person
-	Watch   template.HTML // the part that says who leads
-	Live    string        // where the changes come from, empty when there are none
-	Content template.HTML
-}
-
-type navItem struct {
-	Name, Path string
-	Current    bool
-}
-
-// show writes a page with a view that is there already, or that the page's own function makes.
+// show writes a page with its view.
 func (p *panel) show(w http.ResponseWriter, v *visit, status int, one page, view any) {
-	product := v.PathValue("product")
-	if _, known := v.product(); product != "" && !known {
-		p.fail(w, v.Request, noProduct(product))
-		return
-	}
-	if one.view != nil && view == nil {
-		var err error
-		if view, err = one.view(v); err != nil {
-			p.fail(w, v.Request, err)
-			return
-		}
-	}
 	pieces := p.parts.all(v.now, v.partsOf(one))
 	var body bytes.Buffer
 	if err := templates.ExecuteTemplate(&body, one.template, content{View: view, Person: v.person, pieces: pieces}); err != nil {
 		p.fail(w, v.Request, err)
 		return
 	}
-	f := frame{Title: one.title, Person: v.person, Watch: content{pieces: pieces}.Part("watch"), Content: template.HTML(body.String())}
-	if product != "" {
-		f.Title = product
-		if one.title != "" {
-			f.Title += ": " + one.title
-		}
-	}
-	f.Nav = navigation(one.path)
-	if one.parts != nil {
-		f.Live = liveURL(v.Request, v.now, pieces, p.hub.boot)
-	}
-	p.write(w, v.Request, status, f)
+	p.write(w, v.Request, status, v.frame(one, pieces, body.String()))
 }
 
 func (p *panel) write(w http.ResponseWriter, r *http.Request, status int, f frame) {
 	var out bytes.Buffer
 	name := "layout"
-	if r.Header.Get("HX-Request") != "" && f.Live == "" { // it goes into a page that is there
+	if r.Header.Get("HX-Request") != "" && !f.Updates { // it goes into a page that is there
 		name = "bare"
 	}
 	if err := templates.ExecuteTemplate(&out, name, f); err != nil {
@@ -242,20 +216,18 @@ func (p *panel) refusal(w http.ResponseWriter, r *http.Request, status int, why 
 	if err := templates.ExecuteTemplate(&body, "refusal", why); err != nil {
 		panic(err) // plain text always renders
 	}
-	p.write(w, r, status, frame{Title: "Not possible", Nav: navigation(""), Person: login.PersonOf(r.Context()),
-		Content: template.HTML(body.String())})
+	v, one := p.visit(r, p.hub.look(r.Context(), recent)), page{title: "Not possible"}
+	p.write(w, r, status, v.frame(one, p.parts.all(v.now, v.partsOf(one)), body.String()))
 }
 
-func navigation(current string) []navItem {
-	var out []navItem
-	for _, one := range pages() {
-		if one.nav != "" {
-			out = append(out, navItem{Name: one.nav, Path: strings.TrimSuffix(one.path, "{$}"), Current: one.path == current})
-		}
+// missingProduct says why the product of the page cannot be shown. It is nil when it can, or when the page is about none.
+func (v *visit) missingProduct() error {
+	name := v.PathValue("product")
+	switch _, known := v.product(); {
+	case known || name == "":
+		return nil
+	case v.now.at.IsZero():
+		return api.Errorf(api.NoQuorum, "No watcher answers, so nothing is known of %q.", name)
 	}
-	return out
-}
-
-func noProduct(name string) error {
 	return api.Errorf(api.NotFound, "There is no product %q, or you may not see it.", name)
 }

@@ -136,9 +136,11 @@ type explanation struct {
 	api.Explanation
 	// Alone says that it is a page of its own, and not within that of its product.
 	Alone bool
-	Fits  []topology.Fit
-	Steps []step
-	Seen  seen
+	// Examined is when the servers were examined for it.
+	Examined time.Time
+	Fits     []topology.Fit
+	Steps    []step
+	Seen     seen
 }
 
 // seen is what each watcher sees of each server.
@@ -161,7 +163,7 @@ func explanationView(v *visit) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := explanation{Explanation: e, Alone: v.Header.Get("HX-Request") == ""}
+	out := explanation{Explanation: e, Examined: v.Now(), Alone: v.Header.Get("HX-Request") == ""}
 	for i, fit := range e.Fits {
 		if fit.Fits && (i < len(e.Fits)-1 || fit.Rule == e.Verdict.Rule) { // the last one always fits
 			out.Fits = append(out.Fits, fit)

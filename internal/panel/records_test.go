@@ -163,7 +163,7 @@ func TestWatchersAndWebServers(t *testing.T) {
 	w.backend.Members = append(w.backend.Members, w.backend.Members[0])
 	w.backend.Members[1].ID, w.backend.Members[1].API, w.backend.Members[1].Leader = "w2", "http://127.0.0.1:1", false
 	page := words(w.page("/watchers"))
-	assert.Contains(t, page, "1 of 2 answer; 2 must agree")
+	assert.Contains(t, page, "1 of 2 watchers answer; 2 must agree")
 	assert.Contains(t, page, "w1 leads")
 	assert.Contains(t, page, "w2 does not answer")
 	assert.Contains(t, words(w.page("/web-servers")), "No web server reports")

@@ -9,16 +9,53 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 )
 
-// watchersPage is what each watcher says of the others.
+// membersView is the Raft cluster as the watcher that answered knows it.
+type membersView struct {
+	Answering api.Answering
+	// Needed is how many watchers must agree.
+	Needed   int
+	Rows     []memberRow
+	Expiring []api.Certificate
+}
+
+type memberRow struct {
+	ID, Raft string
+	State    serverState
+}
+
+func watchersParts(v *visit) []part {
+	return []part{{id: "members", template: "members", view: func() any {
+		out := membersView{Answering: v.now.Answering(), Expiring: v.now.Expiring}
+		out.Needed = out.Answering.Voters()/2 + 1
+		for _, w := range v.now.Watchers {
+			out.Rows = append(out.Rows, memberRow{ID: w.ID, Raft: w.Raft, State: memberState(w, v.now.PresenceOf(w))})
+		}
+		return out
+	}}}
+}
+
+func memberState(w api.Watcher, presence api.Presence) serverState {
+	switch {
+	case presence == api.PresenceSilent:
+		return serverState{Class: "down", Word: "does not answer"}
+	case presence == api.PresenceUnknown:
+		return serverState{Class: "away", Word: "unknown"}
+	case w.Leader:
+		return serverState{Class: "up", Word: "leads"}
+	case !w.Voter:
+		return serverState{Class: "busy", Word: "no vote yet"}
+	}
+	return serverState{Class: "up", Word: "follows"}
+}
+
+// watchersPage is what each watcher said of the others when the page was loaded.
 type watchersPage struct {
+	At   time.Time
 	Rows []watcherRow
-	// Voters vote, Needed of them must agree, and Answer answered for this page.
-	Voters, Needed, Answer int
-	Expiring               []api.Certificate
 }
 
 type watcherRow struct {
-	api.Watcher
+	ID string
 	// Error says why it did not answer.
 	Error string
 	// Follows is the leader that it knows, and Version the newest config that it has.
@@ -31,25 +68,20 @@ type watcherRow struct {
 func watchersView(v *visit) (any, error) {
 	ctx, cancel := context.WithTimeout(v.Context(), 2*time.Second)
 	defer cancel()
-	page := watchersPage{Expiring: v.now.Expiring}
+	page := watchersPage{At: v.Now()}
 	watchers := v.now.Watchers
 	for i, own := range v.Client.LocalStatuses(ctx, watchers) {
-		row := watcherRow{Watcher: watchers[i], Error: own.Error}
-		if row.Voter {
-			page.Voters++
-		}
+		row := watcherRow{ID: watchers[i].ID, Error: own.Error}
 		if own.Status != nil {
-			page.Answer++
 			row.Follows, row.Version = own.Status.Leader.ID, own.Status.Head.Version
 			for _, other := range own.Status.Watchers {
 				if other.ID != row.ID && other.LastContactMs >= 0 {
-					row.Hears = append(row.Hears, other.ID+" "+console.Took(other.LastContactMs)+" ago")
+					row.Hears = append(row.Hears, other.ID+" "+console.Took(other.LastContactMs)+" before")
 				}
 			}
 		}
 		page.Rows = append(page.Rows, row)
 	}
-	page.Needed = page.Voters/2 + 1
 	return page, nil
 }
 

@@ -19,19 +19,20 @@ var templateFiles embed.FS
 
 // templates are all templates. Each may use any other by its name.
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"asset":    asset,
-	"took":     console.Took,
-	"age":      console.Age,
-	"text":     text,
-	"sentence": func(s string) template.HTML { return text(sentence(s)) },
-	"capital":  capital,
-	"product":  productURL,
-	"count":    count[int],
-	"ago":      func(seconds int64) string { return count(seconds, "second", "seconds") + " ago" },
-	"clock":    clock,
-	"number":   number,
-	"whole":    func(n int) string { return number(int64(n)) },
-	"choice":   func(name, label, chosen string, choices []string) choice { return choice{name, label, chosen, choices} },
+	"asset":      asset,
+	"took":       console.Took,
+	"age":        console.Age,
+	"text":       text,
+	"sentence":   func(s string) template.HTML { return text(sentence(s)) },
+	"capital":    capital,
+	"product":    productURL,
+	"count":      count[int],
+	"ago":        func(seconds int64) string { return count(seconds, "second", "seconds") + " ago" },
+	"clock":      clock,
+	"number":     number,
+	"unreadable": func() string { return whenUnreadable },
+	"whole":      func(n int) string { return number(int64(n)) },
+	"choice":     func(name, label, chosen string, choices []string) choice { return choice{name, label, chosen, choices} },
 }).ParseFS(templateFiles, "templates/*.html"))
 
 // choice is a field with the words that may be chosen.

@@ -27,6 +27,7 @@ type world struct {
 	watcher *httptest.Server
 	panel   *httptest.Server
 	person  login.Person
+	client  *api.Client
 	// pages are the panel without anybody logged in.
 	pages http.Handler
 }
@@ -51,7 +52,7 @@ func worldOf(t *testing.T, watcher http.Handler) *world {
 	client, err := api.NewClient([]string{w.watcher.URL}, nil)
 	require.NoError(t, err)
 	client.RetryFor = 300 * time.Millisecond
-	w.pages = New(Config{Client: client})
+	w.client, w.pages = client, New(Config{Client: client, ServedBy: "w1"})
 	w.panel = httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		w.pages.ServeHTTP(rw, r.WithContext(login.With(r.Context(), w.person)))
 	}))
@@ -111,7 +112,7 @@ type change struct{ name, id, html string }
 // open opens a page and returns what it hears from then on.
 func (w *world) open(path string, since string) <-chan change {
 	w.t.Helper()
-	match := regexp.MustCompile(`sse-connect="([^"]+)"`).FindStringSubmatch(w.page(path))
+	match := regexp.MustCompile(`data-stream="([^"]+)"`).FindStringSubmatch(w.page(path))
 	require.Len(w.t, match, 2, "the page is not live")
 	request, err := http.NewRequestWithContext(w.t.Context(), http.MethodGet, w.panel.URL+html.UnescapeString(match[1]), nil)
 	require.NoError(w.t, err)
@@ -136,7 +137,7 @@ func (w *world) open(path string, since string) <-chan change {
 			case "data":
 				c.html += value + "\n"
 			case "":
-				if c.name != "" {
+				if c.name != "" && c.name != "beat" {
 					heard <- c
 				}
 				c = change{}

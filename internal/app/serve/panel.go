@@ -28,7 +28,7 @@ func newPanel(cfg config.Config, p *Service, sessions func() []journal.Session) 
 	if err != nil {
 		return nil, err
 	}
-	return login.New(panel.New(panel.Config{Client: client, Logger: log}),
+	return login.New(panel.New(panel.Config{Client: client, ServedBy: cfg.ID, Logger: log}),
 		login.Options{Sessions: sessions, Watchers: client, Provider: provider, Logger: log}), nil
 }
 

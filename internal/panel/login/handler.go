@@ -112,12 +112,12 @@ func (h *handler) ask(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, to, http.StatusSeeOther)
 	default:
 		h.Logger.Warn("panel request refused", "why", "no session", "method", r.Method, "path", r.URL.Path, "from", r.RemoteAddr)
-		h.show(w, http.StatusUnauthorized, content{Problem: "The session has expired, and nothing was changed."})
+		h.show(w, http.StatusUnauthorized, content{Problem: "The session has expired, and nothing was changed.", Kept: keep(w, r)})
 	}
 }
 
 // lookAgain is how often an open page's session is looked for.
-const lookAgain = 2 * time.Second
+const lookAgain = time.Second
 
 // endWith ends a request when its session has ended: an open page listens for hours.
 func (h *handler) endWith(ctx context.Context, end context.CancelFunc, r *http.Request) {
@@ -263,6 +263,7 @@ type content struct {
 	Problem, Link, Next string
 	// Provider is the word on the button of the company's login, empty for none.
 	Provider string
+	Kept     *keptForm
 }
 
 func (h *handler) page(w http.ResponseWriter, r *http.Request) {

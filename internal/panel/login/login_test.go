@@ -125,7 +125,7 @@ func TestAnOpenPageHearsNothingAfterItsSession(t *testing.T) {
 	select {
 	case <-ended:
 		t.Fatal("it ended with its session")
-	case <-time.After(2500 * time.Millisecond): // the session was looked for once
+	case <-time.After(1300 * time.Millisecond): // the session was looked for once
 	}
 	require.NoError(t, sessions.EndSession(t.Context(), sessions.Sessions()[0].ID()))
 	select {

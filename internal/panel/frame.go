@@ -1,0 +1,133 @@
+package panel
+
+import (
+	"cmp"
+	"html/template"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/panel/login"
+)
+
+// frame is what the layout gets: all that stands around the content of a page.
+type frame struct {
+	Title  string
+	Nav    []navItem
+	Person login.Person
+	Parts  content
+	// Stream is where the changes come from. Updates says that the content changes too, and not the frame alone.
+	Stream  string
+	Updates bool
+	// At is when the content was true, zero when no watcher has answered yet. Stale says that no leader vouches for it.
+	At      time.Time
+	AgeMs   int64
+	Stale   bool
+	Content template.HTML
+}
+
+// frame puts a frame around the content of a page.
+func (v *visit) frame(one page, pieces []piece, body string) frame {
+	title := one.title
+	if p, known := v.product(); known {
+		title = strings.TrimSuffix(p.Name+": "+title, ": ")
+	}
+	return frame{Title: title, Nav: navigation(one.path), Person: v.person, Parts: content{pieces: pieces},
+		Stream: liveURL(v.Request, one, v.now, pieces, v.hub.boot), Updates: len(pieces) > len(v.frameParts()),
+		At: v.now.at, AgeMs: max(v.now.ageMs(v.Now()), 0), Stale: v.now.lost != "" || !v.now.Leads,
+		Content: template.HTML(body)} // made by our own templates
+}
+
+// frameParts are the parts that every page has.
+func (v *visit) frameParts() []part {
+	return []part{
+		{id: "watch", template: "watch", view: v.watch},
+		{id: "others", template: "others", view: v.others},
+		{id: "problems", template: "problems", audience: string(v.person.Role) + "\n" + strings.Join(v.person.Products, "\n"),
+			view: func() any { return v.problems() }},
+	}
+}
+
+// watch says whether a leader answers the panel, and what it means when none does.
+type watch struct {
+	// State is live, leaderless or lost.
+	State string
+	// Leader is the watcher that leads, and Watcher the one that answered.
+	Leader, Watcher string
+	// At is when a watcher (lost) or a leader (leaderless) answered last. Ago is the latter in seconds.
+	At  time.Time
+	Ago int64
+}
+
+func (v *visit) watch() any {
+	switch now := v.now; {
+	case now.lost != "":
+		return watch{State: "lost", At: now.at}
+	case !now.Leads:
+		return watch{State: "leaderless", Watcher: now.Watcher, At: now.led, Ago: int64(v.Now().Sub(now.led) / time.Second)}
+	default:
+		return watch{State: "live", Leader: cmp.Or(now.Leader.ID, now.Watcher)}
+	}
+}
+
+// others are the watchers at which a person can go on when this panel fails.
+func (v *visit) others() any {
+	var out []api.Watcher
+	for _, w := range v.now.Watchers {
+		if w.ID != v.ServedBy && w.API != "" {
+			out = append(out, api.Watcher{ID: w.ID, API: w.API})
+		}
+	}
+	slices.SortFunc(out, func(a, b api.Watcher) int { return cmp.Compare(a.ID, b.ID) })
+	return out
+}
+
+// problems is what needs a person, as every page shows it.
+type problems struct {
+	// Needs counts the products, and the watchers as one.
+	Needs int
+	// Products are the first few, and More is how many others there are.
+	Products []problem
+	More     int
+	// Watchers is nil while all answer.
+	Watchers *api.Answering
+	Brake    bool
+}
+
+type problem struct{ Name, Title string }
+
+const problemsNamed = 3
+
+func (v *visit) problems() problems {
+	out := problems{Brake: v.now.Brake.Holds && v.person.Sees("")}
+	for _, p := range v.sees() {
+		if p.Level != needsYou {
+			break // the worst are first
+		}
+		if out.Needs++; out.Needs <= problemsNamed {
+			out.Products = append(out.Products, problem{p.Name, p.Title})
+		}
+	}
+	out.More = out.Needs - len(out.Products)
+	if answering := v.now.Answering(); !answering.All() && answering.Voters() > 0 {
+		out.Watchers = &answering
+		out.Needs++
+	}
+	return out
+}
+
+type navItem struct {
+	Name, Path string
+	Current    bool
+}
+
+func navigation(current string) []navItem {
+	var out []navItem
+	for _, one := range pages() {
+		if one.nav != "" {
+			out = append(out, navItem{Name: one.nav, Path: strings.TrimSuffix(one.path, "{$}"), Current: one.path == current})
+		}
+	}
+	return out
+}

@@ -1,0 +1,203 @@
+package panel
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	devtools "github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/panel/login"
+	"github.com/failoverd/failoverd/internal/test/apitest"
+	"github.com/failoverd/failoverd/testenv/browser"
+)
+
+// process stands for the process behind a handler, which can be killed or frozen.
+type process struct {
+	next    http.Handler
+	killed  atomic.Bool
+	running sync.RWMutex
+}
+
+func (p *process) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if p.killed.Load() {
+		panic(http.ErrAbortHandler)
+	}
+	p.next.ServeHTTP(frozenWriter{w, p}, r)
+}
+
+// freeze lets nothing be written until thaw is called. The connections stay open.
+func (p *process) freeze(t *testing.T) (thaw func()) {
+	p.running.Lock()
+	thaw = sync.OnceFunc(p.running.Unlock)
+	t.Cleanup(thaw)
+	return thaw
+}
+
+type frozenWriter struct {
+	http.ResponseWriter
+	p *process
+}
+
+func (w frozenWriter) Write(b []byte) (int, error) {
+	w.p.running.RLock()
+	defer w.p.running.RUnlock()
+	return w.ResponseWriter.Write(b)
+}
+
+func (w frozenWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// site is the panel behind its login, in a process that can fail, with a browser that is logged in.
+type site struct {
+	*browser.Browser
+	*process
+	server   *httptest.Server
+	sessions *login.Alone
+	// loggedOut hides every session.
+	loggedOut atomic.Bool
+}
+
+func openSite(t *testing.T, w *world) *site {
+	t.Helper()
+	sessions, link := login.NewAlone(journal.Session{Name: "ada", Role: journal.Admin}, login.Forever)
+	s := &site{sessions: sessions}
+	s.process = &process{next: login.New(w.pages, login.Options{Watchers: sessions, Sessions: func() []journal.Session {
+		if s.loggedOut.Load() {
+			return nil
+		}
+		return sessions.Sessions()
+	}})}
+	s.server = httptest.NewServer(s.process)
+	t.Cleanup(func() {
+		s.kill()
+		s.server.Close()
+	})
+	s.Browser = browser.Open(t, s.server.URL+link)
+	s.Click("button")
+	s.Sees("Live. Watcher w1 leads.")
+	return s
+}
+
+func (s *site) kill() {
+	s.killed.Store(true)
+	s.server.CloseClientConnections()
+}
+
+func (s *site) visit(path string) { s.Do(chromedp.Navigate(s.server.URL + path)) }
+
+// What a page looks like, as expressions in it.
+const (
+	looksLive  = `/Live\./.test(document.body.innerText) && !/NOT LIVE/.test(document.title) && !/Not live/.test(document.body.innerText)`
+	looksStale = `!/Live|Healthy/.test(document.body.innerText) && document.title.startsWith('NOT LIVE') &&
+		getComputedStyle(document.querySelector('main')).filter === 'grayscale(1)'`
+)
+
+func TestAPageSaysThatItsWatcherWasKilledOrFrozen(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "shop")
+	s := openSite(t, w)
+	s.visit("/products/shop")
+	s.Holds(looksLive + ` && /Healthy/.test(document.body.innerText)`)
+
+	s.kill()
+	s.Sees("Not live. This page has lost its watcher, and retries. It shows how things were")
+	s.Holds(looksStale)
+	s.Holds(`document.querySelector('#others').innerText.startsWith('Try another watcher: w2.') &&
+		document.querySelector('#others a').href === 'http://127.0.0.2:7480/products/shop'`)
+	w.backend.See("shop", apitest.LostViews("shop", "db3")...)
+	s.killed.Store(false)
+	s.Sees("Needs you")
+	s.Holds(looksLive + ` && document.title === '(1) shop – failoverd'`)
+
+	thaw := s.freeze(t)
+	s.Holds(looksStale)
+	s.Holds(`parseInt(document.querySelector('#cut .age').innerText) >= 3`) // it counts on
+	accessible(t, s.Browser, "a page that is not live")
+	w.backend.See("shop", apitest.HealthyViews("shop")...)
+	thaw()
+	s.Sees("Healthy")
+	s.Holds(looksLive)
+}
+
+func TestAPageSaysThatItsWatcherHasNoNews(t *testing.T) {
+	t.Parallel()
+	b := apitest.New()
+	b.AddShop("shop")
+	leader := &process{next: apitest.NewHandler(b, apitest.Options{Now: b.Now})}
+	s := openSite(t, worldOf(t, leader))
+	thaw := leader.freeze(t)
+	s.Holds(looksStale)
+	s.Sees("No watcher answers. This is how it was at")
+	s.Sees("s ago. Try another watcher: w2.")
+	thaw()
+	s.Holds(looksLive)
+}
+
+func TestAPageThatWasAwayIsNotLiveUntilItHasNews(t *testing.T) {
+	t.Parallel()
+	s := openSite(t, newWorld(t, "shop"))
+	// staleAtOnce looks at the page in the same task as the event, so no news can come between them.
+	staleAtOnce := func(what, script string) {
+		t.Helper()
+		for stale := false; !stale; { // on a busy machine it may not be live to begin with
+			s.Holds(looksLive)
+			var seen []bool
+			s.Do(chromedp.Evaluate(fmt.Sprintf(`(() => { const before = %s; %s; return [before, %s] })()`, looksLive, script, looksStale), &seen))
+			require.True(t, seen[1], what)
+			stale = seen[0]
+		}
+	}
+	staleAtOnce("a laptop slept for 3 s", `const now = Date.now; Date.now = () => now() + 3000;
+		document.dispatchEvent(new Event('visibilitychange'))`)
+	staleAtOnce("the back button may bring it back", `dispatchEvent(new Event('pagehide'))`)
+
+	s.Holds(looksLive)
+	s.Do(chromedp.Evaluate(`document.addEventListener('freeze', () => { window.frozenAs = document.title })`, nil),
+		devtools.SetWebLifecycleState(devtools.SetWebLifecycleStateStateFrozen),
+		devtools.SetWebLifecycleState(devtools.SetWebLifecycleStateStateActive))
+	s.Holds(`window.frozenAs.startsWith('NOT LIVE')`) // the browser froze a tab in the background
+	s.Holds(looksLive)
+}
+
+func TestTabsInTheBackgroundLeaveConnectionsForOthers(t *testing.T) {
+	t.Parallel()
+	s := openSite(t, newWorld(t, "shop"))
+	hide := func(hidden bool) {
+		s.Do(chromedp.Evaluate(fmt.Sprintf(`Object.defineProperty(document, 'hidden', {value: %t, configurable: true});
+			document.dispatchEvent(new Event('visibilitychange'))`, hidden), nil))
+	}
+	s.Do(chromedp.Evaluate(`[1, 2, 3].forEach(n => navigator.locks.request('stream ' + n, () => new Promise(() => {})))`, nil)) // other tabs
+	hide(true)
+	s.Sees("Too many tabs")
+	s.Holds(looksStale)
+	hide(false)
+	s.Holds(looksLive)
+}
+
+func TestOnlyAPageThatUpdatesItselfSaysLive(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "shop")
+	s := openSite(t, w)
+	s.visit("/history")
+	w.backend.See("shop", apitest.LostViews("shop", "db3")...)
+	s.Sees("Attention: shop (server missing)")
+	s.Sees("s ago. This page does not update itself.")
+	s.Holds(`!/Live/.test(document.body.innerText) && document.title === '(1) History – failoverd'`)
+
+	s.Do(emulation.SetScriptExecutionDisabled(true))
+	s.visit("/")
+	s.Sees("UTC. This page does not update itself.")
+	for _, path := range []string{"/", "/products/shop", "/history", "/config", "/web-servers", "/watchers", "/brake", "/other"} {
+		_, page := w.get(path)
+		assert.NotContains(t, page, "Live", path)
+		assert.Contains(t, words(page), "Attention: shop (server missing)", path)
+	}
+}

@@ -1,0 +1,51 @@
+package panel
+
+import (
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+)
+
+// What the button of an order says when it has no time to name. static/order.js writes the same words as instruction.When.
+const (
+	whenNow        = "now"
+	whenUnreadable = "at a time that cannot be read"
+)
+
+// readTime reads a typed time, which is in UTC. Only an empty text gives the zero time, which means now.
+//
+// The field is plain text, for a browser sends a half-filled datetime-local field as empty.
+func readTime(typed string) (time.Time, error) {
+	if typed == "" {
+		return time.Time{}, nil
+	}
+	text := strings.Replace(strings.TrimSuffix(strings.TrimSuffix(typed, " UTC"), "Z"), "T", " ", 1)
+	for _, layout := range []string{"2006-01-02 15:04", time.DateTime} {
+		if at, err := time.Parse(layout, text); err == nil && !at.IsZero() && at.Format(layout) == text {
+			return at, nil
+		}
+	}
+	return time.Time{}, api.Errorf(api.BadRequest, "%q is not a time such as 2026-12-24 03:00. Nothing was changed.", typed)
+}
+
+// When says when the order will run, as its button does.
+func (a instruction) When() string {
+	switch at, err := readTime(a.Time); {
+	case err != nil:
+		return whenUnreadable
+	case at.IsZero():
+		return whenNow
+	default:
+		return "at " + strings.TrimSuffix(at.Format(time.DateTime), ":00") + " UTC"
+	}
+}
+
+// asPressed refuses an order whose button named another time than its field. Without JavaScript the button lags behind what is
+// typed. The form comes back with the right button.
+func (a instruction) asPressed(said string) error {
+	if said == "" || said == a.When() {
+		return nil
+	}
+	return api.Errorf(api.BadRequest, "This will run %s. Press the button again to confirm that. Nothing was changed yet.", a.When())
+}
