@@ -61,6 +61,7 @@ func (s *Service) changeChains(ctx context.Context, by Caller, wanted []topology
 	if err := checkInventoryUnchanged(ask, state); err != nil {
 		return api.InventoryChange{}, err
 	}
+	wanted = inPresentOrder(state, wanted)
 	change, err := diffInventory(state, wanted, ask.Remove)
 	if err != nil || !change.Changed {
 		return change, err

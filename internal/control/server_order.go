@@ -1,0 +1,53 @@
+package control
+
+import (
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// inPresentOrder returns the wanted chains with their known servers in the order that they have now. A promotion moves the old
+// master to the end, and the file from before it must not move it back. A file that has today's seats may still reorder the slaves.
+func inPresentOrder(state *journal.State, wanted []topology.Chain) []topology.Chain {
+	wanted = slices.Clone(wanted)
+	for i, want := range wanted {
+		if known, ok := state.Products[want.Product]; ok && !reordersSlaves(known.Chain, want) {
+			wanted[i].Servers = orderedLike(known.Chain, want)
+		}
+	}
+	return wanted
+}
+
+// reordersSlaves reports whether want has the seats of known, and lists its slaves in another order.
+func reordersSlaves(known, want topology.Chain) bool {
+	var places []int
+	for _, s := range want.Servers {
+		switch at := placeIn(known, s); {
+		case at < 0:
+		case known.Servers[at].Seat != s.Seat:
+			return false
+		case s.Seat == topology.Slave:
+			places = append(places, at)
+		}
+	}
+	return !slices.IsSorted(places)
+}
+
+// orderedLike returns the servers of want in the order of known. A new server keeps its place.
+func orderedLike(known, want topology.Chain) []topology.Server {
+	servers := slices.Clone(want.Servers)
+	old := slices.DeleteFunc(slices.Clone(servers), func(s topology.Server) bool { return placeIn(known, s) < 0 })
+	slices.SortStableFunc(old, func(a, b topology.Server) int { return placeIn(known, a) - placeIn(known, b) })
+	for i, s := range servers {
+		if placeIn(known, s) >= 0 {
+			servers[i], old = old[0], old[1:]
+		}
+	}
+	return servers
+}
+
+// placeIn returns the index of the server with the name of s, or -1.
+func placeIn(chain topology.Chain, s topology.Server) int {
+	return slices.IndexFunc(chain.Servers, func(other topology.Server) bool { return other.Name == s.Name })
+}
