@@ -31,7 +31,7 @@ TESTS := GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-h
 FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|MustGTIDSet|GTIDSpan|Options\.(Go)?String)$$
 
 .PHONY: help build demo test test-short test-all lint check clean
-.PHONY: test-versions test-requirements test-cases test-undo test-rolling test-hosts upgrade mutants sim sim-day faults soak cover
+.PHONY: test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts upgrade mutants sim sim-day faults soak cover
 .PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-proxy screenshots release check-package
 
 help:
@@ -78,6 +78,9 @@ test-cases: ## known ways to lose writes or to stall, on real servers, the slow 
 
 test-undo: ## restores of single tables, a database and a staging server, each with a server of its own
 	$(GO) test ./testenv/e2e/backup -count=1 -timeout 30m -run TestPartsAndStagingServers -undo
+
+test-waits: ## every command against a frozen watcher, store or server, with the real limits
+	$(GO) test ./cmd/failoverd -count=1 -v -run FrozenPeerWithoutEnd -real-limits
 
 test-rolling: ## a rolling restart of real servers under writes, with a stop, a resume and a change of leader
 	$(GO) test ./testenv/e2e/upgrade -count=1 -run RollingRestart -rolling

@@ -63,7 +63,7 @@ Before a server or a product is removed, failoverd switches semi-sync off there.
 }
 
 func (c *cli) apply(ctx context.Context, a application) error {
-	source, err := c.readInventory(a.file)
+	source, err := c.readInventory(ctx, a.file)
 	if err != nil {
 		return usageError(err)
 	}
@@ -131,9 +131,9 @@ func (c *cli) applyChange(ctx context.Context, client *api.Client, a application
 	return change, err
 }
 
-func (c *cli) readInventory(path string) ([]byte, error) {
+func (c *cli) readInventory(ctx context.Context, path string) ([]byte, error) {
 	if path == "-" {
-		text, err := io.ReadAll(c.in)
+		text, err := io.ReadAll(c.input(ctx))
 		return textfile.Decode(text), err
 	}
 	return textfile.Read(path)

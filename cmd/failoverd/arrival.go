@@ -15,13 +15,19 @@ const arrivalEvery = 300 * time.Millisecond
 
 // awaitArrival asks the leader to admit the server until it is in rotation, and prints what it waits for.
 func (c *cli) awaitArrival(ctx context.Context, client *api.Client, a addition) error {
-	said, refusedSince := "", time.Time{}
+	said, refusedSince, leader := "", time.Time{}, newPatience(c.limit(leaderReturns))
 	for end := time.Now().Add(a.wait); ; {
 		now, err := client.Admit(ctx, a.product, a.server.Name, api.AdmitRequest{ReplaceData: a.replace, Reason: a.reason})
+		if !api.IsRetryable(err) {
+			leader.renew()
+		}
 		var refused *api.Error
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
+		case leader.over():
+			return exitf(exitUnknown, "%s is in the inventory, and a leader goes on with it: %v", a.server.Name, err).
+				withHint("the same command again follows it")
 		case api.IsRetryable(err):
 			now.Text = err.Error()
 		case errors.As(err, &refused) && refused.Code != api.NotFound && refused.Code != api.Forbidden:
@@ -37,14 +43,14 @@ func (c *cli) awaitArrival(ctx context.Context, client *api.Client, a addition) 
 		case now.State == api.AdmissionBlocked:
 			return &exitError{code: exitRefused, message: now.Text, hint: now.Help}
 		case now.Plan != 0 && time.Now().Before(end):
-			if err := c.followArrival(ctx, client, now.Plan, end); err != nil {
+			if err := c.followArrival(ctx, client, now.Plan, end, leader); err != nil {
 				return err
 			}
 			said, refusedSince = "", time.Time{}
 			continue
 		}
 		if time.Now().After(end) {
-			return exitf(exitUnknown, "%s is not in rotation after %s: %s", a.server.Name, a.wait, now.Text).
+			return exitf(exitUnknown, "%s is not in rotation after %s, and failoverd goes on with it: %s", a.server.Name, a.wait, now.Text).
 				withHint("the same command again follows it")
 		}
 		if now.Text != said {
@@ -64,9 +70,9 @@ func (c *cli) refusalTimeout() time.Duration {
 }
 
 // followArrival prints the steps of a plan as they end. What the plan came to shows in the state of the server.
-func (c *cli) followArrival(ctx context.Context, client *api.Client, id uint64, end time.Time) error {
+func (c *cli) followArrival(ctx context.Context, client *api.Client, id uint64, end time.Time, leader *patience) error {
 	var seen progress
-	for ctx.Err() == nil && time.Now().Before(end) {
+	for ctx.Err() == nil && time.Now().Before(end) && !leader.over() {
 		state, err := client.Plan(ctx, id, arrivalEvery)
 		var refused *api.Error
 		switch {
@@ -77,6 +83,7 @@ func (c *cli) followArrival(ctx context.Context, client *api.Client, id uint64, 
 		case err != nil:
 			return err
 		}
+		leader.renew()
 		c.printProgress(&seen, state)
 		if state.Finished() {
 			return nil

@@ -64,11 +64,12 @@ a large server is restored faster: every base.every, and when it gets SIGUSR1.`,
 			if err != nil {
 				return err
 			}
+			const hint = "no snapshot was taken: run the same command again once the server answers"
 			if base {
-				return c.baseOnce(ctx, service)
+				return c.whileAnswering(ctx, setup.Server(), hint, func(ctx context.Context) error { return c.baseOnce(ctx, service) })
 			}
 			if once {
-				return c.dumpOnce(ctx, service)
+				return c.whileAnswering(ctx, setup.Server(), hint, func(ctx context.Context) error { return c.dumpOnce(ctx, service) })
 			}
 			orderBases(ctx, service)
 			setup.Log.Info("dump service started", "product", cfg.Product, "server", cfg.Server.Name, "version", buildVersion(), "every", cfg.Every)

@@ -59,13 +59,16 @@ or 3 (UNKNOWN), as Nagios, Icinga and others expect.
 		ValidArgs: names,
 		Args:      cobra.ArbitraryArgs, // a wrong one is UNKNOWN, not CRITICAL
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if timeout <= 0 {
+				return c.checkFails(args, errors.New("--timeout must be above 0"))
+			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
-			readings, summary, err := c.readCheck(ctx, args, timeout)
+			status, err := c.askForCheck(ctx, args, timeout)
 			if err != nil {
 				return c.checkFails(args, err)
 			}
-			return c.sayCheck(args[0], readings, summary, warning, critical)
+			return c.sayCheck(args, status, warning, critical)
 		},
 	}
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return c.checkFails(cmd.Flags().Args(), err) })
@@ -76,45 +79,52 @@ or 3 (UNKNOWN), as Nagios, Icinga and others expect.
 	return c.remote(cmd)
 }
 
-// readCheck asks the watchers for what the check is about.
-func (c *cli) readCheck(ctx context.Context, args []string, timeout time.Duration) ([]reading, string, error) {
+// checkIndex returns the place of a name in checks, or -1.
+func checkIndex(name string) int {
+	return slices.IndexFunc(checks, func(k check) bool { return k.name == name })
+}
+
+// askForCheck checks the arguments, and asks the watchers for what the check is about.
+func (c *cli) askForCheck(ctx context.Context, args []string, timeout time.Duration) (status api.Status, err error) {
 	if len(args) == 0 || len(args) > 2 {
-		return nil, "", errors.New("usage: failoverd check NAME [PRODUCT]; --help lists the names")
+		return status, errors.New("usage: failoverd check NAME [PRODUCT]; --help lists the names")
 	}
-	at := slices.IndexFunc(checks, func(k check) bool { return k.name == args[0] })
+	at := checkIndex(args[0])
 	if at < 0 {
-		return nil, "", fmt.Errorf("there is no check %q; --help lists them", args[0])
+		return status, fmt.Errorf("there is no check %q; --help lists them", args[0])
 	}
 	if len(args) == 2 && !checks[at].ofProducts {
-		return nil, "", fmt.Errorf("check %s is about all products, and takes none", args[0])
+		return status, fmt.Errorf("check %s is about all products, and takes none", args[0])
 	}
 	client, err := c.client()
 	if err != nil {
-		return nil, "", err
+		return status, err
 	}
-	client.RetryFor, client.AnswerTimeout = min(client.RetryFor, timeout/2), timeout/4 // one that hangs leaves time for the others
-	status, err := client.Health(ctx)
+	client.RetryFor, client.AnswerTimeout = min(client.RetryFor, timeout*3/4), timeout/4 // one that hangs leaves time for the others
+	client.OnLeaderless = nil                                                            // the one line says it
+	status, err = client.Health(ctx)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return nil, "", fmt.Errorf("no watcher answered within %s", timeout)
+		return status, fmt.Errorf("%w (the timeout is %s)", err, timeout)
 	case err != nil:
-		return nil, "", err
+		return status, err
 	}
 	if err := choose(&status, args[1:]); err != nil {
-		return nil, "", err
+		return status, err
 	}
 	if checks[at].name != "quorum" && !status.Leads {
-		return nil, "", fmt.Errorf("no watcher leads; %s answered and does not know enough alone", status.Watcher)
+		return status, fmt.Errorf("no watcher leads; %s answered and does not know enough alone", status.Watcher)
 	}
-	readings, summary := checks[at].read(status, len(args) == 2)
-	if len(readings) == 0 {
-		return nil, "", errors.New(summary)
-	}
-	return readings, summary, nil
+	return status, nil
 }
 
-// sayCheck judges the readings and prints the line. What is worst is said first.
-func (c *cli) sayCheck(name string, readings []reading, summary, warning, critical string) error {
+// sayCheck judges the status and prints the line. What is worst is said first.
+func (c *cli) sayCheck(args []string, status api.Status, warning, critical string) error {
+	name := args[0]
+	readings, summary := checks[checkIndex(name)].read(status, len(args) == 2)
+	if len(readings) == 0 {
+		return c.checkFails(args, errors.New(summary))
+	}
 	state, said, data := checkOK, map[int][]string{}, []string{}
 	for _, r := range readings {
 		if !r.side && warning != "" {
@@ -144,6 +154,9 @@ func (c *cli) sayCheck(name string, readings []reading, summary, warning, critic
 	}
 	if state != checkOK {
 		summary = strings.Join(append(said[checkCritical], said[checkWarning]...), "; ")
+	}
+	if a := status.Answering(); name != "quorum" && !a.All() { // it is no reason to alert here
+		summary += "; " + a.String()
 	}
 	return c.endCheck(name, state, summary, strings.Join(data, " "))
 }

@@ -102,25 +102,13 @@ func readLag(s api.Status, one bool) (out []reading, summary string) {
 	return out, fmt.Sprintf("no replica is more than %s behind", console.Age(int64(worst*1000)))
 }
 
-// heardLately is the time since the leader heard a watcher from which that counts as away.
-const heardLately = 5000 // ms
-
 func readQuorum(s api.Status, _ bool) ([]reading, string) {
-	voters, there := 0, 0
-	for _, w := range s.Watchers {
-		if !w.Voter {
-			continue
-		}
-		voters++
-		if w.ID == s.Watcher || w.LastContactMs >= 0 && w.LastContactMs < heardLately {
-			there++
-		}
-	}
-	r := reading{label: "watchers", number: float64(there), warning: fmt.Sprintf("%d:", voters), critical: fmt.Sprintf("%d:", voters/2+1),
-		text: fmt.Sprintf("only %d of %d watchers are there", there, voters)}
+	a := s.Answering()
+	r := reading{label: "watchers", number: float64(len(a.Answer)), warning: fmt.Sprintf("%d:", a.Voters()),
+		critical: fmt.Sprintf("%d:", a.Voters()/2+1), text: answeringText(a)}
 	leads := fact("leader", s.Leader.ID != "", "no watcher leads: nothing is promoted")
 	leads.side = true
-	return []reading{leads, r}, fmt.Sprintf("%s leads %d watchers", s.Leader.ID, voters)
+	return []reading{leads, r}, fmt.Sprintf("%s leads, %s", s.Leader.ID, a)
 }
 
 func readSnapshotAge(s api.Status, _ bool) (out []reading, summary string) {

@@ -130,7 +130,7 @@ AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
   failoverd enroll --yes --target php=/etc/shop/db.php - <token.txt`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			token, err := c.readToken(args, tokenFile)
+			token, err := c.readToken(cmd.Context(), args, tokenFile)
 			if err == nil {
 				err = parseHostOptions(&s.options, roles, proxies, targets)
 			}
@@ -158,11 +158,11 @@ AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
 const maxTokenSize = 64 << 10
 
 // readToken returns the token from the argument, from standard input if that is "-", or from the file.
-func (c *cli) readToken(args []string, path string) (api.Token, error) {
+func (c *cli) readToken(ctx context.Context, args []string, path string) (api.Token, error) {
 	if (len(args) == 0) == (path == "") {
 		return api.Token{}, errors.New("give the token once: as the argument, with --token-file, or with \"-\" on standard input")
 	}
-	from := c.in
+	from := c.input(ctx)
 	switch source := cmp.Or(append(args, path)...); {
 	case source == "-":
 	case path == "":

@@ -44,7 +44,7 @@ It needs the same certificate as "failoverd rewind", and the right to kill mysql
 			if err != nil {
 				return err
 			}
-			client.RetryFor, client.AnswerTimeout = 0, guardAnswer
+			client.RetryFor, client.AnswerTimeout, client.FrozenAfter = 0, guardAnswer, 0 // its long polls are not slow requests
 			logger := hclog.New(&hclog.LoggerOptions{Name: "failoverd", Output: c.err})
 			relayLog := &rewind.RelayLogSync{Leader: client, Every: syncEvery}
 			if syncEvery > 0 {

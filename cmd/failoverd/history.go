@@ -15,6 +15,7 @@ import (
 func (c *cli) historyCommand() *cobra.Command {
 	var output format
 	var n int
+	var from since
 	cmd := &cobra.Command{
 		Use:               "history [PRODUCT]",
 		Short:             "What was done, by whom, why, and how long each step took",
@@ -23,6 +24,9 @@ func (c *cli) historyCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if n < 1 {
 				return usagef("--number must be at least 1")
+			}
+			if err := from.parse(cmd, c.now(), &n); err != nil {
+				return err
 			}
 			client, err := c.client()
 			if err != nil {
@@ -35,6 +39,7 @@ func (c *cli) historyCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			entries = c.entriesSince(from, entries)
 			if output != asTable {
 				return c.encode(output, entries)
 			}
@@ -45,6 +50,7 @@ func (c *cli) historyCommand() *cobra.Command {
 		},
 	}
 	formatFlag(cmd, &output)
+	from.flag(cmd)
 	cmd.Flags().IntVarP(&n, "number", "n", 20, "how many entries, the latest ones")
 	return c.remote(cmd)
 }

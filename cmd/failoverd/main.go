@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"golang.org/x/term"
@@ -17,13 +15,12 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx := untilSignal(os.Stderr)
 	code := run(ctx, streams{
 		in: os.Stdin, out: os.Stdout, err: os.Stderr, env: os.Getenv, now: time.Now, systemClient: config.SystemClient,
 		inTerminal:  term.IsTerminal(int(os.Stdin.Fd())),
 		outTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 	}, os.Args[1:])
-	stop()
 	os.Exit(code)
 }
 
@@ -35,6 +32,7 @@ type streams struct {
 	now                     func() time.Time
 	inTerminal, outTerminal bool
 	retryFor                time.Duration // with watchers that are away; 0 is the client's own
+	hurry                   int           // divides the limits of waits; 0 leaves them
 	systemClient            string        // the machine's client file
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -37,12 +38,16 @@ type shell struct {
 	terminal bool // standard input is one
 	colour   bool // standard output is one
 	ctx      context.Context
+	// hurry and retryFor are those of streams.
+	hurry    int
+	retryFor time.Duration
 }
 
 func newShell(t *testing.T) *shell {
 	t.Helper()
 	b := apitest.New()
 	b.AddShop("shop")
+	b.Members[1].API = "" // without a leader a command would ask there
 	server := httptest.NewServer(apitest.NewHandler(b, apitest.Options{Now: b.Now}))
 	t.Cleanup(server.Close)
 	return &shell{backend: b, server: server, env: map[string]string{"FAILOVERD_ENDPOINTS": server.URL}, ctx: t.Context()}
@@ -51,7 +56,8 @@ func newShell(t *testing.T) *shell {
 func (s *shell) run(line string) (code int, out, errs string) {
 	var stdout, stderr bytes.Buffer
 	code = run(s.ctx, streams{in: strings.NewReader(s.in), out: &stdout, err: &stderr, env: func(name string) string { return s.env[name] },
-		now: s.backend.Now, retryFor: time.Millisecond, inTerminal: s.terminal, outTerminal: s.colour}, strings.Fields(line))
+		now: s.backend.Now, retryFor: cmp.Or(s.retryFor, time.Millisecond), hurry: s.hurry, inTerminal: s.terminal, outTerminal: s.colour},
+		strings.Fields(line))
 	return code, stdout.String(), stderr.String()
 }
 

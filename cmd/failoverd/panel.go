@@ -136,6 +136,7 @@ func (c *cli) panelHere(ctx context.Context, client *api.Client, addr string, as
 	if ask.For == "" {
 		lasts = login.Forever
 	}
+	client.SeeksLeader, client.OnLeaderless = false, nil // a page says at once that no watcher leads
 	url, wait, err := login.Here(ctx, addr, session, lasts, panel.New(panel.Config{Client: client}))
 	if err != nil {
 		return usagef("--listen: %w", err)

@@ -80,6 +80,23 @@ snapshot.
 // restoreBackup chooses a backup, restores it and prints the result. After an error, done names the snapshot if one was
 // found.
 func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags) (done restoreOutput, err error) {
+	if r.into == "" {
+		return c.chooseAndRestore(ctx, product, r)
+	}
+	server, err := c.intoConfig(r)
+	if err != nil {
+		return done, err
+	}
+	const hint = "the restore has stopped: run the same command again once the server answers"
+	err = c.whileAnswering(ctx, server, hint, func(ctx context.Context) (err error) {
+		done, err = c.chooseAndRestore(ctx, product, r)
+		return err
+	})
+	return done, err
+}
+
+// chooseAndRestore is restoreBackup without the watch over the server.
+func (c *cli) chooseAndRestore(ctx context.Context, product string, r restoreFlags) (done restoreOutput, err error) {
 	began := time.Now()
 	repository, cfg, err := c.openRepository(ctx, r.from, product)
 	if err != nil {

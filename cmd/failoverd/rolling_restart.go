@@ -17,6 +17,7 @@ import (
 func (c *cli) rollingRestartCommand() *cobra.Command {
 	var o order
 	var timeout time.Duration
+	var still standstill
 	var last, cancel, detach bool
 	cmd := &cobra.Command{
 		Use:   "rolling-restart PRODUCT",
@@ -38,6 +39,9 @@ Exit codes: 0 done, 1 stopped or cancelled, 3 refused, 4 still running.`,
 			ctx, product := cmd.Context(), args[0]
 			if cmd.Flags().Changed("timeout") && timeout <= 0 {
 				return usagef("--timeout must be above 0")
+			}
+			if err := still.check(); err != nil {
+				return err
 			}
 			client, err := c.client()
 			if err != nil {
@@ -63,7 +67,7 @@ Exit codes: 0 done, 1 stopped or cancelled, 3 refused, 4 still running.`,
 				c.printf("\"failoverd rolling-restart %s --last\" follows it\n", product)
 				return nil
 			}
-			return c.followRolling(ctx, client, product, r, o.output)
+			return c.followRolling(ctx, client, product, r, still.patience(r.Timeout.Std()), o.output)
 		},
 	}
 	f := cmd.Flags()
@@ -72,6 +76,7 @@ Exit codes: 0 done, 1 stopped or cancelled, 3 refused, 4 still running.`,
 	f.BoolVar(&o.dryRun, "dry-run", false, "check everything and show the order, change nothing")
 	yesFlag(cmd, &o.yes)
 	f.DurationVar(&timeout, "timeout", 0, "how long a server may take to restart, and again to catch up (default 10m)")
+	still.flag(cmd)
 	f.BoolVar(&detach, "detach", false, "return once it has begun")
 	f.BoolVar(&last, "last", false, "follow or show the latest one, and start nothing")
 	f.BoolVar(&cancel, "cancel", false, "restart no further server")
@@ -136,28 +141,35 @@ func (c *cli) printRolling(product string, r api.RollingReply) {
 }
 
 // followRolling says what happens until the rolling restart no longer runs. The error says how it ended.
-func (c *cli) followRolling(ctx context.Context, client *api.Client, product string, r api.Rolling, output format) error {
+func (c *cli) followRolling(ctx context.Context, client *api.Client, product string, r api.Rolling, progress *patience,
+	output format) error {
 	line := c.newProgressLine()
 	defer line.end()
-	for heard := time.Now(); r.State == promote.RollingRunning; {
+	again := fmt.Sprintf("\"failoverd rolling-restart %s --last\" follows it again; --cancel ends it", product)
+	for leader := newPatience(c.limit(leaderReturns)); r.State == promote.RollingRunning; {
 		line.show(withoutControls(r.Waiting))
 		retry.Sleep(ctx, 250*time.Millisecond)
 		now, err := client.LastRollingRestart(ctx, product)
 		switch {
-		case err != nil && ctx.Err() == nil && time.Since(heard) < leaderReturns:
+		case err != nil && ctx.Err() == nil && !leader.over():
 			continue
 		case err != nil:
 			return exitf(exitUnknown, "%s; the rolling restart goes on without this command", explainError(ctx, err).message).
-				withHint("\"failoverd rolling-restart %s --last\" follows it again; --cancel ends it", product)
+				withHint("%s", again)
 		case now.ID != r.ID:
 			return exitf(exitUnknown, "the rolling restart has ended, and %s began another", now.Actor).
 				withHint("see \"failoverd history %s\"", product)
+		case now.Version != r.Version:
+			progress.renew()
+		case progress.over():
+			return stoodStill("the rolling restart", progress, withoutControls(now.Waiting)).withHint("%s", again)
 		}
 		for _, news := range rollingNews(r.Rolling, now.Rolling) {
 			line.end()
 			c.beside(output).println(news)
 		}
-		r, heard = now, time.Now()
+		r = now
+		leader.renew()
 	}
 	line.end()
 	if output != asTable {
@@ -177,9 +189,6 @@ func (c *cli) followRolling(ctx context.Context, client *api.Client, product str
 	}
 	return nil
 }
-
-// leaderReturns is how long a rolling restart is followed while no leader answers.
-const leaderReturns = 30 * time.Second
 
 // rollingNews has a line for each thing that has happened between two states of one rolling restart.
 func rollingNews(was, now promote.Rolling) (lines []string) {

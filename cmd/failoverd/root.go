@@ -4,7 +4,9 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"fmt"
 	"os"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -96,6 +98,13 @@ func (c *cli) client() (*api.Client, error) {
 		return nil, usageError(err)
 	}
 	client.Actor, client.Via = c.actor(), api.ViaCLI
+	client.FrozenAfter, client.SeeksLeader = c.limit(frozenAfter), true
+	var once sync.Once
+	client.OnLeaderless = func(watcher string) {
+		once.Do(func() {
+			fmt.Fprintf(c.err, "note: no leader was found: this is what %s knows, and it may be out of date\n", watcher)
+		})
+	}
 	if c.retryFor > 0 {
 		client.RetryFor = c.retryFor
 	}

@@ -21,7 +21,7 @@ func (c *cli) snapshotCommands() []*cobra.Command {
 
 func (c *cli) snapshotNowCommand() *cobra.Command {
 	var output format
-	var wait, patience time.Duration
+	var wait, silence time.Duration
 	cmd := &cobra.Command{
 		Use:   "now PRODUCT",
 		Short: "Ask the dump service to take a snapshot now",
@@ -46,20 +46,20 @@ Exits with 4 when the watchers or the dump service stay silent meanwhile.`,
 				c.println("asked for")
 				return nil
 			}
-			return c.followSnapshot(ctx, client, args[0], reply.Order, wait, patience, output)
+			return c.followSnapshot(ctx, client, args[0], reply.Order, wait, silence, output)
 		}),
 	}
 	formatFlag(cmd, &output)
 	cmd.Flags().DurationVar(&wait, "wait", time.Hour, "how long to follow it; 0 returns at once")
-	cmd.Flags().DurationVar(&patience, "silence", 20*time.Second, "give up when the watchers or the dump service are silent for so long")
+	cmd.Flags().DurationVar(&silence, "silence", 20*time.Second, "give up when the watchers or the dump service are silent for so long")
 	return c.remote(cmd)
 }
 
 // pollEvery is how often the progress of a running snapshot is polled.
 const pollEvery = 500 * time.Millisecond
 
-// followSnapshot waits until the requested snapshot is taken. It gives up when nobody has been at work on it for as long as patience.
-func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product string, order uint64, wait, patience time.Duration,
+// followSnapshot waits until the requested snapshot is taken. It gives up when nobody has been at work on it for as long as silence.
+func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product string, order uint64, wait, silence time.Duration,
 	output format) error {
 	end, heard := time.Now().Add(wait), time.Now()
 	line := c.newProgressLine()
@@ -77,21 +77,23 @@ func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product st
 			line.end()
 			return c.snapshotDone(*p.Copies, output)
 		}
+		where := "the dump service has not begun it"
 		switch stalled := snapshotStalled(product, p.Copies, err); {
-		case stalled != nil && time.Since(heard) >= patience:
+		case stalled != nil && time.Since(heard) >= silence:
 			return stalled
 		case stalled != nil:
-			line.show("waiting: " + stalled.message)
+			where = "waiting: " + stalled.message
 		default:
 			heard = time.Now()
 			if running := p.Copies.Running; running != nil {
-				line.show(progressText(running.Bytes, running.Of, time.Duration(running.ForMs)*time.Millisecond))
+				where = progressText(running.Bytes, running.Of, time.Duration(running.ForMs)*time.Millisecond)
 			} else if p.Copies.Waiting != "" {
-				line.show("waiting: " + p.Copies.Waiting)
+				where = "waiting: " + p.Copies.Waiting
 			}
 		}
+		line.show(where)
 		if time.Now().After(end) {
-			return &exitError{code: exitUnknown, message: fmt.Sprintf("the snapshot is not finished after %s", wait), hint: hint}
+			return &exitError{code: exitUnknown, message: fmt.Sprintf("the snapshot is not finished after %s: %s", wait, where), hint: hint}
 		}
 		retry.Sleep(ctx, pollEvery)
 	}

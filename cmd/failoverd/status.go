@@ -187,19 +187,7 @@ func (c *cli) printHead(s api.Status) {
 		c.sayNoCluster(s.Watcher)
 		return
 	}
-	voters := 0
-	for _, w := range s.Watchers {
-		if w.Voter {
-			voters++
-		}
-	}
-	line := c.paint(console.Bad, "no watcher leads") + fmt.Sprintf(", %s answered (%d voters)", s.Watcher, voters)
-	if s.Leader.ID != "" {
-		line = fmt.Sprintf("%s leads %d watchers, term %d", s.Leader.ID, voters, s.Term)
-		if !s.Leads {
-			line += c.paint(console.Warn, fmt.Sprintf("; this is the view of %s alone", s.Watcher))
-		}
-	}
+	line := c.leaderText(s)
 	switch {
 	case s.Head.Version == 0:
 		line += "; nothing is published yet"
@@ -213,6 +201,7 @@ func (c *cli) printHead(s api.Status) {
 		line += fmt.Sprintf("; config %d is stored", s.Head.Version)
 	}
 	c.println(line)
+	c.sayMissingWatchers(s)
 	if s.Head.StoreError != "" {
 		c.say("  store: ", s.Head.StoreError)
 	}

@@ -251,7 +251,7 @@ func (c *cli) waitCommand() *cobra.Command {
 
 // follow prints a plan's steps as they end, and turns its outcome into an exit code.
 func (c *cli) follow(ctx context.Context, client *api.Client, id uint64, wait time.Duration, output format) error {
-	end := time.Now().Add(wait)
+	end, leader := time.Now().Add(wait), newPatience(c.limit(leaderReturns))
 	var seen progress
 	for {
 		left := time.Until(end)
@@ -259,11 +259,14 @@ func (c *cli) follow(ctx context.Context, client *api.Client, id uint64, wait ti
 		switch {
 		case ctx.Err() != nil:
 			return unfinished(id, "interrupted: the plan goes on by itself")
-		case err != nil && left > 0 && api.IsRetryable(err):
+		case api.IsRetryable(err) && (time.Now().After(end) || leader.over()):
+			return unfinished(id, fmt.Sprintf("the outcome of plan %d is unknown, and a leader goes on with it if it is open: %v", id, err))
+		case api.IsRetryable(err):
 			continue // Plan has retried already; a new leader continues with the plan
 		case err != nil:
 			return fmt.Errorf("plan %d: %w", id, err)
 		}
+		leader.renew()
 		if output == asTable {
 			c.printProgress(&seen, state)
 		}
@@ -271,7 +274,12 @@ func (c *cli) follow(ctx context.Context, client *api.Client, id uint64, wait ti
 			return c.finished(state, output)
 		}
 		if left <= 0 {
-			return unfinished(id, fmt.Sprintf("plan %d is not finished after %s", id, wait))
+			where := console.Progress(*state.Open)
+			if state.Waiting != "" {
+				where += "; " + console.Waiting(state.Waiting, state.Underway)
+			}
+			return exitf(exitUnknown, "plan %d is not finished after %s, and goes on without this command: %s", id, wait, where).
+				withHint("\"failoverd wait %d\" follows it; \"failoverd explain %s\" shows what would let it go on", id, state.Open.Plan.Product)
 		}
 	}
 }

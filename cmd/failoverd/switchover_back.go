@@ -158,7 +158,9 @@ func (r *roundTrip) makeCandidate(ctx context.Context, name string) error {
 func (r *roundTrip) stuck(ctx context.Context, from, to string, err error) error {
 	why := explainError(ctx, err)
 	command := fmt.Sprintf("failoverd switchover %s --to %s", r.product, from)
-	if p, lookErr := productStatus(context.WithoutCancel(ctx), r.client, r.product); lookErr != nil || !p.IsCandidate(from) {
+	looking, cancel := context.WithTimeout(context.WithoutCancel(ctx), frozenAfter)
+	defer cancel()
+	if p, lookErr := productStatus(looking, r.client, r.product); lookErr != nil || !p.IsCandidate(from) {
 		command = fmt.Sprintf("failoverd server make-candidate %s %s && %s", r.product, from, command)
 	}
 	return &exitError{code: exitUnknown, cause: err, reasons: why.reasons, hint: fmt.Sprintf("\"%s\" goes back", command),

@@ -22,6 +22,7 @@ func (c *cli) verifyDataCommand() *cobra.Command {
 	var load int
 	var timeout time.Duration
 	var last, cancel bool
+	var still standstill
 	var output format
 	cmd := &cobra.Command{
 		Use:   "verify PRODUCT",
@@ -45,6 +46,9 @@ Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything
 			if load == 0 || timeout == 0 {
 				return usagef("--load and --timeout must be above 0")
 			}
+			if err := still.check(); err != nil {
+				return err
+			}
 			client, err := c.client()
 			if err != nil {
 				return err
@@ -59,7 +63,8 @@ Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything
 			case last:
 				state, err = client.Verification(ctx, product)
 			default:
-				state, err = c.compareData(ctx, client, product, api.VerifyRequest{Load: load, Timeout: topology.Duration(timeout)})
+				state, err = c.compareData(ctx, client, product, api.VerifyRequest{Load: load, Timeout: topology.Duration(timeout)},
+					still.patience(timeout))
 			}
 			if err != nil {
 				return err
@@ -75,6 +80,7 @@ Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything
 	f := cmd.Flags()
 	f.IntVar(&load, "load", verify.DefaultLoad, "`percent` of the time in which one session reads at the master")
 	f.DurationVar(&timeout, "timeout", verify.DefaultTimeout, "how long to wait for a lagging replica or a busy table")
+	still.flag(cmd)
 	f.BoolVar(&last, "last", false, "show the latest result, and start nothing")
 	f.BoolVar(&cancel, "cancel", false, "stop the comparison that is running")
 	formatFlag(cmd, &output)
@@ -84,7 +90,8 @@ Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything
 }
 
 // compareData starts a comparison, or joins the one under way, and waits for its end.
-func (c *cli) compareData(ctx context.Context, client *api.Client, product string, ask api.VerifyRequest) (api.VerifyState, error) {
+func (c *cli) compareData(ctx context.Context, client *api.Client, product string, ask api.VerifyRequest,
+	progress *patience) (api.VerifyState, error) {
 	state, err := client.Verify(ctx, product, ask)
 	if err != nil {
 		return state, err
@@ -95,12 +102,20 @@ func (c *cli) compareData(ctx context.Context, client *api.Client, product strin
 	}
 	line := c.newProgressLine()
 	defer line.end()
-	for state.Running != nil && state.Running.Began.Equal(began) {
-		line.show(comparisonProgress(state.Running))
+	again := fmt.Sprintf("\"failoverd verify %s\" follows it again; --cancel stops it, --last shows the result", product)
+	for was := *state.Running; state.Running != nil && state.Running.Began.Equal(began); {
+		now := *state.Running
+		if now.Rows != was.Rows || now.Tables != was.Tables {
+			was = now
+			progress.renew()
+		}
+		if progress.over() {
+			return state, stoodStill("the comparison", progress, comparisonProgress(&now)).withHint("%s", again)
+		}
+		line.show(comparisonProgress(&now))
 		retry.Sleep(ctx, 250*time.Millisecond)
 		if state, err = client.Verification(ctx, product); err != nil {
-			return state, &exitError{code: exitUnknown, message: explainError(ctx, err).message + "; the comparison may still be running",
-				hint: fmt.Sprintf("\"failoverd verify %s\" follows it again; --cancel stops it, --last shows the result", product)}
+			return state, exitf(exitUnknown, "%s; the comparison may still be running", explainError(ctx, err).message).withHint("%s", again)
 		}
 	}
 	if state.Last == nil || !state.Last.Began.Equal(began) {

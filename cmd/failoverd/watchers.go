@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/app/serve"
 	"github.com/failoverd/failoverd/internal/host/config"
 )
@@ -25,30 +24,9 @@ func (c *cli) watchersCommand() *cobra.Command {
 				return err
 			}
 			if output != asTable {
-				return c.encode(output, status.Watchers)
+				return c.encode(output, status.WithPresence().Watchers)
 			}
-			t := table{}
-			t.head("WATCHER", "ROLE", "RAFT", "API", "HEARD")
-			for _, w := range status.Watchers {
-				role, look := "follower", console.Plain
-				switch {
-				case w.Leader:
-					role, look = "leader", console.Good
-				case !w.Voter:
-					role, look = "no voter yet", console.Warn
-				}
-				heard := ""
-				if w.LastContactMs >= 0 {
-					heard = console.Took(w.LastContactMs) + " ago"
-				}
-				t.row(cell{w.ID, console.Bold}, cell{role, look}, plain(w.Raft), plain(w.API), plain(heard))
-			}
-			c.printTable(t)
-			if len(status.Watchers) == 0 {
-				c.sayNoCluster(status.Watcher)
-			} else if status.Leader.ID == "" {
-				c.say("", c.paint(console.Bad, "no watcher leads")+": this is what "+status.Watcher+" knows; a majority must be up and see each other")
-			}
+			c.printWatchers(status)
 			return nil
 		}),
 	}

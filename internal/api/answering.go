@@ -31,13 +31,22 @@ func (s Status) PresenceOf(w Watcher) Presence {
 	return PresenceUnknown
 }
 
+// WithPresence returns s with the Presence of each watcher filled in.
+func (s Status) WithPresence() Status {
+	s.Watchers = slices.Clone(s.Watchers)
+	for i, w := range s.Watchers {
+		s.Watchers[i].Presence = s.PresenceOf(w)
+	}
+	return s
+}
+
 // Answering lists the IDs of the voting watchers by their Presence.
 type Answering struct {
 	// SeenBy is the watcher whose knowledge this is.
-	SeenBy  string   `json:"seenBy"`
-	Answer  []string `json:"answer"`
-	Silent  []string `json:"silent"`
-	Unknown []string `json:"unknown"`
+	SeenBy  string
+	Answer  []string
+	Silent  []string
+	Unknown []string
 }
 
 // Answering says which voting watchers answer. It also works on the status from a watcher of an earlier release.

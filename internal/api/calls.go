@@ -2,11 +2,9 @@ package api
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
@@ -22,14 +20,10 @@ func (c *Client) Status(ctx context.Context, local bool) (Status, error) {
 // StatusOf is like Status, but returns only the products that match the filter.
 func (c *Client) StatusOf(ctx context.Context, local bool, wanted Filter) (Status, error) {
 	query := wanted.query()
-	var out Status
-	asked := exchange{method: http.MethodGet, out: &out, leaderless: new(string)} // a watcher that is cut off is not the last word
 	if local {
 		query.Set("local", "1")
-		asked.leaderless = nil
 	}
-	asked.path = strings.TrimSuffix("/v1/status?"+query.Encode(), "?")
-	err := c.do(ctx, asked)
+	out, err := get[Status](ctx, c, "/v1/status", query)
 	out.Products = slices.DeleteFunc(out.Products, func(p Product) bool { return !wanted.MatchesName(p.Name) || !wanted.MatchesState(p) })
 	return out, err
 }
@@ -46,7 +40,6 @@ func (c *Client) Doctor(ctx context.Context, product string) ([]Finding, error) 
 
 // History returns the latest n history entries (50 if n is 0), oldest first. An empty product means all products.
 func (c *Client) History(ctx context.Context, product string, n int) ([]journal.Entry, error) {
-	var out []journal.Entry
 	query := url.Values{}
 	if product != "" {
 		query.Set("product", product)
@@ -54,12 +47,7 @@ func (c *Client) History(ctx context.Context, product string, n int) ([]journal.
 	if n > 0 {
 		query.Set("n", strconv.Itoa(n))
 	}
-	var alone string
-	err := c.do(ctx, exchange{method: http.MethodGet, path: "/v1/history?" + query.Encode(), out: &out, leaderless: &alone})
-	if err == nil && alone != "" && c.OnLeaderless != nil {
-		c.OnLeaderless(alone)
-	}
-	return out, err
+	return get[[]journal.Entry](ctx, c, "/v1/history", query)
 }
 
 // Switchover asks for a planned change of master.

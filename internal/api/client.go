@@ -13,13 +13,11 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"reflect"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/endpoints"
-	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
 // Client calls the watchers' API. It is safe for concurrent use. A failed call returns the watcher's *Error, or ErrUnreachable if no
@@ -38,8 +36,12 @@ type Client struct {
 	RetryFor time.Duration
 	// AnswerTimeout is how long one watcher may take to answer before the next is asked. Default 40 s.
 	AnswerTimeout time.Duration
-	// OnLeaderless, if set, is called with the watcher's ID when History was answered by a watcher that knows no leader. Such
-	// an answer may be out of date.
+	// FrozenAfter, if set, gives a watcher up when it has shown no sign of life for so long, however slow the request is.
+	FrozenAfter time.Duration
+	// SeeksLeader makes a read that only watchers without a leader answer go on for RetryFor, also to the watchers that those name.
+	SeeksLeader bool
+	// OnLeaderless, if set, is called with the watcher's ID when a read returns the answer of a watcher that does not lead,
+	// because no leader was found. Such an answer may be out of date.
 	OnLeaderless func(watcher string)
 }
 
@@ -51,7 +53,8 @@ const (
 	connectTimeout  = time.Second
 	answerTimeout   = 40 * time.Second // beyond every route's own limit
 	maxReply        = 64 << 20
-	maxHops         = 3 // from watcher to leader to the leader after that
+	maxHops         = 3  // from watcher to leader to the leader after that
+	maxNamed        = 16 // more watchers than any cluster has
 )
 
 // NewClient returns a client for the watchers at addresses. Each is a base URL, host:port, or the absolute path of a file with such.
@@ -63,6 +66,10 @@ func NewClient(addresses []string, tlsConfig *tls.Config) (*Client, error) {
 	watchers, err := endpoints.Follow(addresses, func(entries []string) ([]string, error) { return baseURLs(entries, tlsConfig != nil) })
 	if err != nil {
 		return nil, err
+	}
+	if tlsConfig != nil {
+		tlsConfig = tlsConfig.Clone()
+		tlsConfig.NextProtos = []string{"http/1.1"} // by which a Raft port tells that it is the wrong one
 	}
 	c := &Client{RetryFor: defaultRetryFor, watchers: watchers}
 	transport := &http.Transport{
@@ -113,9 +120,18 @@ type exchange struct {
 	out          any
 	// changes says that the request may have an effect, and must not be sent twice.
 	changes bool
-	// leaderless, if not nil, receives the ID of a watcher that answered without knowing a leader. The other endpoints are
-	// then tried too.
-	leaderless *string
+}
+
+// reply is one watcher's HTTP response.
+type reply struct {
+	host string
+	// next is the URL of a redirect. Without one, there is a refusal or a body.
+	next    string
+	refusal error
+	body    []byte
+	// leaderless and peers are the values of LeaderlessHeader and PeersHeader.
+	leaderless string
+	peers      []string
 }
 
 // get sends a GET request and returns the decoded reply.
@@ -151,127 +167,63 @@ func (c *Client) send(ctx context.Context, path string, body, out any, changes b
 	return c.do(ctx, exchange{method: http.MethodPost, path: path, body: data, out: out, changes: changes})
 }
 
-// do sends the request and decodes the response. While no watcher answers or leads, it retries for up to RetryFor.
-func (c *Client) do(ctx context.Context, e exchange) error {
-	giveUp := time.Now().Add(c.RetryFor)
-	for {
-		err := c.tryEndpoints(ctx, e)
-		if err == nil || !IsRetryable(err) || ctx.Err() != nil || time.Now().After(giveUp) {
-			return err
-		}
-		if !retry.Sleep(ctx, 200*time.Millisecond) {
-			return err
-		}
-	}
-}
-
-// IsRetryable reports whether err means that no watcher or no leader was reachable. Such a request has changed nothing.
-func IsRetryable(err error) bool {
-	return errors.Is(err, ErrUnreachable) || errors.Is(err, ErrNoQuorum)
-}
-
-// tryEndpoints sends the request to each watcher in turn. It moves on to the next only if one is unreachable or knows no leader.
-func (c *Client) tryEndpoints(ctx context.Context, e exchange) error {
-	var failures []string
-	var noQuorum error
-	answered := false
-	watchers := c.watchers()
-	for i := range watchers {
-		at := (int(c.first.Load()) + i) % len(watchers)
-		err := c.followRedirects(ctx, watchers[at]+e.path, e)
-		switch {
-		case errors.Is(err, ErrNoQuorum):
-			noQuorum = err // another may know the leader
-			continue
-		case errors.Is(err, ErrUnreachable):
-			failures = append(failures, strings.TrimPrefix(err.Error(), ErrUnreachable.Error()+": "))
-			continue
-		case err == nil && e.leaderless != nil && *e.leaderless != "":
-			answered = true
-			continue
-		}
-		c.first.Store(int32(at))
-		return err
-	}
-	if answered {
-		return nil
-	}
-	if noQuorum != nil {
-		return noQuorum
-	}
-	return fmt.Errorf("%w: %s", ErrUnreachable, strings.Join(failures, "; "))
-}
-
-// followRedirects sends the request to one endpoint and follows redirects to the leader.
-func (c *Client) followRedirects(ctx context.Context, address string, e exchange) error {
-	for range maxHops {
-		next, err := c.roundTrip(ctx, address, e)
-		if err != nil || next == "" {
-			return err
-		}
-		address = next
-	}
-	return &Error{Code: NoQuorum, Message: "the watchers do not agree on who leads", Help: HelpNoQuorum}
-}
-
-// roundTrip sends one HTTP request and decodes the response into e.out. For a redirect it returns the new URL instead.
-func (c *Client) roundTrip(ctx context.Context, address string, e exchange) (next string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.AnswerTimeout, answerTimeout))
+// roundTrip sends one HTTP request. The error says why no response came.
+func (c *Client) roundTrip(ctx context.Context, address string, e exchange) (reply, error) {
+	limit := cmp.Or(c.AnswerTimeout, answerTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", limit))
 	defer cancel()
-	sent := false
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { sent = true }})
-	request, err := http.NewRequestWithContext(ctx, e.method, address, bytes.NewReader(e.body))
+	request, err := http.NewRequest(e.method, address, bytes.NewReader(e.body))
 	if err != nil {
-		return "", err
+		return reply{}, err
 	}
+	client, frozenAfter := c.reads, c.FrozenAfter
+	if e.changes {
+		client, frozenAfter = c.changes, changePatience*frozenAfter
+	}
+	if frozenAfter > 0 {
+		var stop func()
+		ctx, stop = c.whileAlive(ctx, request.URL, frozenAfter)
+		defer stop()
+	}
+	sent := false
+	request = request.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { sent = true }}))
 	request.Header.Set("Content-Type", "application/json")
 	c.setCallerHeaders(request)
-	client := c.reads
-	if e.changes {
-		client = c.changes
-	}
 	response, err := client.Do(request)
 	if err != nil {
-		return "", transportError(address, e.changes && sent, err)
+		return reply{}, transportError(address, e.changes && sent, err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode == http.StatusTemporaryRedirect {
-		return response.Header.Get("Location"), nil
+		return reply{next: response.Header.Get("Location")}, nil
 	}
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxReply))
-	if err != nil {
-		return "", transportError(address, e.changes, err)
+	r := reply{host: request.URL.Host, leaderless: response.Header.Get(LeaderlessHeader), peers: response.Header.Values(PeersHeader)}
+	if r.body, err = io.ReadAll(io.LimitReader(response.Body, maxReply)); err != nil {
+		return reply{}, transportError(address, e.changes, err)
 	}
 	if response.StatusCode != http.StatusOK {
-		return "", ReadError(response, body)
+		r.refusal = ReadError(response, r.body)
 	}
-	if e.out == nil {
-		return "", nil
-	}
-	if e.leaderless != nil {
-		reflect.ValueOf(e.out).Elem().SetZero() // there may be another's answer in it
-		*e.leaderless = response.Header.Get(LeaderlessHeader)
-	}
-	if err := json.Unmarshal(body, e.out); err != nil {
-		return "", fmt.Errorf("%s did not answer as a watcher does, check its address: %w", request.URL.Host, err)
-	}
-	return "", nil
+	return r, nil
 }
+
+// noApplicationProtocol is the TLS alert of a server that does not speak HTTP (RFC 7301, section 3.2).
+const noApplicationProtocol = tls.AlertError(120)
 
 // transportError converts a network error to the client's error. It returns Forbidden if the watcher rejected our certificate.
 // Otherwise it returns UnknownOutcome if mayHaveChanged (a change was already sent), and ErrUnreachable if not.
 func transportError(address string, mayHaveChanged bool, err error) error {
-	host := address
-	if u, parseErr := url.Parse(address); parseErr == nil {
-		host = u.Host
-	}
+	host := hostOf(address)
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		err = wrapped.Err
 	}
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "remote error" {
+		if op.Err.Error() == noApplicationProtocol.Error() { // the type of a received alert is not exported
+			return fmt.Errorf("%w: %s is not the port of a watcher's API; is it the Raft port? The API's is 7480 by default", ErrUnreachable, host)
+		}
 		return &Error{Code: Forbidden, Message: fmt.Sprintf("%s does not accept our certificate: %v", host, op.Err),
-			Help: "give --cert and --key that \"failoverd tls cert\" made with the same CA"}
+			Help: "give --cert and --key that \"failoverd tls cert\" made with the same CA, and the port of the API, not that of Raft"}
 	}
 	if op != nil && op.Op == "dial" {
 		err = op.Err // the rest of it repeats the address
@@ -304,8 +256,11 @@ func ReadError(response *http.Response, body []byte) error {
 	return &Error{Code: Internal, Message: fmt.Sprintf("%s answered %s: %s", response.Request.URL.Host, response.Status, text)}
 }
 
-// LeaderlessHeader marks a response that may be out of date, because the watcher knows no leader. Its value is the watcher's ID.
+// LeaderlessHeader marks a response that may be out of date, because the watcher cannot refer to a leader. Its value is its ID.
 const LeaderlessHeader = "Failoverd-Leaderless"
+
+// PeersHeader has the base URL of another watcher. A watcher that cannot refer a read to a leader sends one for each that it knows.
+const PeersHeader = "Failoverd-Peer"
 
 // ActorHeader carries the caller's name for the history. It counts only without TLS, or when a watcher relays a panel user's request.
 const ActorHeader = "X-Failoverd-Actor"

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -26,7 +27,7 @@ type Event struct {
 }
 
 // Events streams a watcher's events and calls heard for each. It resumes behind the Event.Position after; 0 means new events only.
-// It always ends with an error: when ctx is done, heard fails or the connection breaks.
+// It always ends with an error: when ctx is done, heard fails, the connection breaks or the watcher falls silent.
 func (c *Client) Events(ctx context.Context, after uint64, heard func(Event) error) error {
 	path := "/v1/events"
 	if after > 0 {
@@ -36,31 +37,45 @@ func (c *Client) Events(ctx context.Context, after uint64, heard func(Event) err
 	watchers := c.watchers()
 	for i := range watchers {
 		at := (int(c.first.Load()) + i) % len(watchers)
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, watchers[at]+path, nil)
-		if err != nil {
+		opened, err := c.eventsAt(ctx, watchers[at]+path, heard)
+		if opened {
 			return err
 		}
-		c.setCallerHeaders(request)
-		response, err := c.reads.Do(request)
-		if err != nil {
-			failures = append(failures, transportError(watchers[at], false, err))
-			continue
-		}
-		defer response.Body.Close()
-		if response.StatusCode != http.StatusOK {
-			body, _ := bufio.NewReader(response.Body).ReadBytes('\n')
-			return ReadError(response, body)
-		}
-		return readEvents(response, heard)
+		failures = append(failures, err)
 	}
 	return errors.Join(failures...)
 }
 
-// readEvents decodes server-sent events and calls heard for each, until heard fails. At the end of the stream it returns ErrUnreachable.
-func readEvents(response *http.Response, heard func(Event) error) error {
+// EventsKeepAlive is the interval of keep-alive comments on an idle event stream.
+const EventsKeepAlive = 10 * time.Second
+
+// eventsAt reads one watcher's stream. opened is false if the watcher did not answer at all.
+func (c *Client) eventsAt(ctx context.Context, address string, heard func(Event) error) (opened bool, err error) {
+	ctx, alive, stop := untilSilent(ctx, EventsKeepAlive/2)
+	defer stop()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return false, err
+	}
+	c.setCallerHeaders(request)
+	response, err := c.reads.Do(request)
+	if err != nil {
+		return false, transportError(address, false, err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		body, _ := bufio.NewReader(response.Body).ReadBytes('\n')
+		return true, ReadError(response, body)
+	}
+	return true, readEvents(response, func() { alive(2 * EventsKeepAlive) }, heard)
+}
+
+// readEvents decodes server-sent events and calls heard for each, until heard fails. It calls alive before it waits for a line.
+// At the end of the stream it returns ErrUnreachable.
+func readEvents(response *http.Response, alive func(), heard func(Event) error) error {
 	lines := bufio.NewScanner(response.Body)
 	lines.Buffer(nil, maxReply)
-	for lines.Scan() {
+	for alive(); lines.Scan(); alive() {
 		data, isData := strings.CutPrefix(lines.Text(), "data: ")
 		if !isData {
 			continue

@@ -89,6 +89,8 @@ func listen(cfg Config, log hclog.Logger) (*stream, error) {
 		shown:     map[string]pki.Identity{},
 		accepted:  map[net.Conn]*tls.ConnectionState{},
 	}
+	// Watchers offer no protocol. An HTTP client does, and so learns that this is the wrong port before its certificate is refused.
+	s.server.NextProtos = []string{"failoverd-raft"}
 	if s.check == nil {
 		s.check = func(*tls.ConnectionState) error { return nil }
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
@@ -38,6 +39,15 @@ func TestOnlyWatchersGetIn(t *testing.T) {
 		defer conn.Close()
 		_, err = io.ReadAll(conn)
 		assert.ErrorContains(t, err, "remote error: tls")
+	})
+	t.Run("a client of the API is told that the port is wrong", func(t *testing.T) {
+		_, operator := c.tls("alice", pki.RoleOperator)
+		client, err := api.NewClient([]string{addr}, operator)
+		require.NoError(t, err)
+		client.RetryFor = 0
+		err = client.Resume(t.Context(), "shop")
+		assert.ErrorIs(t, err, api.ErrUnreachable, "so the next endpoint is asked")
+		assert.ErrorContains(t, err, "is it the Raft port?")
 	})
 	t.Run("plaintext", func(t *testing.T) {
 		conn, err := net.Dial("tcp", addr)

@@ -67,6 +67,8 @@ type collector struct {
 
 var (
 	metricLeader    = gauge("leader", "1 on the watcher that leads.")
+	metricWatchers  = gauge("watchers", "Watchers that vote.")
+	metricAnswering = gauge("watchers_answering", "Voting watchers that the leader has heard within 3 seconds, itself included.")
 	metricTerm      = gauge("term", "Number of the present leadership.")
 	metricEntries   = gauge("journal_entries", "Entries that the journal has had.")
 	metricHead      = gauge("published_version", "Version of the newest signed document.")
@@ -131,6 +133,10 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, labels...)
 	}
 	set(metricLeader, boolValue(status.Leads))
+	set(metricWatchers, float64(status.Answering().Voters()))
+	if status.Leads { // no other watcher knows
+		set(metricAnswering, float64(len(status.Answering().Answer)))
+	}
 	set(metricTerm, float64(status.Term))
 	set(metricEntries, float64(status.Entries))
 	set(metricHead, float64(status.Head.Version))

@@ -21,12 +21,8 @@ type Journal interface {
 	Changed() <-chan struct{}
 }
 
-const (
-	// minEventInterval is the shortest time between two reads of the journal for one client.
-	minEventInterval = 50 * time.Millisecond
-	// keepAliveInterval is the interval of keep-alive comments on an idle stream.
-	keepAliveInterval = 10 * time.Second
-)
+// minEventInterval is the shortest time between two reads of the journal for one client.
+const minEventInterval = 50 * time.Millisecond
 
 // planPosition identifies the current step of an open plan.
 type planPosition struct {
@@ -97,7 +93,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	stream := http.NewResponseController(w)
-	alive := time.NewTicker(keepAliveInterval)
+	alive := time.NewTicker(api.EventsKeepAlive)
 	defer alive.Stop()
 	for {
 		changed := h.Journal.Changed()

@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -52,6 +51,8 @@ type Node interface {
 	IsLeader() bool
 	// Leader returns the leader's ID and the base URL of its API ("https://w1:7480"). Each is empty when it is unknown.
 	Leader() (id, url string)
+	// Confirm returns nil once a majority of the watchers has confirmed that this one leads.
+	Confirm(ctx context.Context) error
 	// Ready returns nil if this watcher can do its work, and the reason otherwise.
 	Ready() error
 }
@@ -97,12 +98,11 @@ func NewHandler(o Config) Handler {
 	if o.Feed != nil {
 		raw(publish.FeedPath, readers, h.trackFollowers(o.Feed))
 	}
+	raw("/v1/", anybody, http.HandlerFunc(serveNotFound)) // never the panel's page or its login
 	if o.Panel != nil {
 		raw("/", anybody, o.Panel)
 	} else {
-		raw("/", people, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			writeError(w, api.Errorf(api.NotFound, "there is no %s %s", r.Method, r.URL.Path))
-		}))
+		raw("/", people, http.HandlerFunc(serveNotFound))
 	}
 	// A page that an operator's browser shows must not be able to change anything here.
 	return Handler{drainBody(http.NewCrossOriginProtection().Handler(mux)), h}
@@ -162,30 +162,10 @@ func (h *handler) audit(c *call, err error) {
 	h.Logger.Info("request carried out", fields...)
 }
 
-// answersHere reports whether this watcher should handle the request itself; the argument to says which watcher answers the route.
-// When it returns false, it has already written the response: a redirect to the leader, or a NoQuorum error.
-func (h *handler) answersHere(w http.ResponseWriter, r *http.Request, to answeredBy) bool {
-	if to == here || h.Node.IsLeader() || (to == leaderFirst && r.URL.Query().Get("local") == "1") {
-		return true
-	}
-	id, url := h.Node.Leader()
-	switch {
-	case id != "" && id != h.Node.ID() && url != "":
-		w.Header().Set("Location", strings.TrimSuffix(url, "/")+r.URL.RequestURI())
-		w.WriteHeader(http.StatusTemporaryRedirect)
-		return false
-	case to == leaderFirst:
-		if id == "" || id == h.Node.ID() {
-			w.Header().Set(api.LeaderlessHeader, h.Node.ID())
-		}
-		return true
-	case id != "" && id != h.Node.ID():
-		writeError(w, api.Errorf(api.NoQuorum, "watcher %s leads, and %s has not heard the address of its API", id, h.Node.ID()).
-			WithHelp("give its address too, with --endpoints"))
-		return false
-	}
-	writeError(w, &api.Error{Code: api.NoQuorum, Message: "no watcher leads at the moment, nothing was changed", Help: api.HelpNoQuorum})
-	return false
+// serveNotFound answers a request that fits no route.
+func serveNotFound(w http.ResponseWriter, r *http.Request) {
+	writeError(w, api.Errorf(api.NotFound, "there is no %s %s", r.Method, r.URL.Path).
+		WithHelp("/v1/openapi.json lists the routes; upgrade the watchers if they are older than the program that asks"))
 }
 
 // serveLivez serves /livez, which always succeeds.

@@ -10,7 +10,7 @@ import (
 
 // health returns the part of the status that monitoring needs. A read-only certificate is enough to call it.
 func (h *handler) health(ctx context.Context, c *call) (any, error) {
-	return monitoringView(h.Control.StatusFor(ctx, c.caller(), api.Filter{})), nil
+	return monitoringView(h.Control.StatusFor(ctx, c.caller(), api.Filter{}).WithPresence()), nil
 }
 
 // monitoringView returns only the status fields that monitoring may see. It is an allowlist, so new fields stay hidden.

@@ -16,7 +16,7 @@ func (h *handler) status(ctx context.Context, c *call) (any, error) {
 	}
 	status := h.Control.StatusFor(ctx, c.caller(), wanted)
 	status.Expiring = h.expiring(c.caller().Identity, h.Now())
-	return status, nil
+	return status.WithPresence(), nil
 }
 
 // explain probes a product's servers and returns the verdict, the reasons for it and the plan that would run.

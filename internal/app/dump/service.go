@@ -29,6 +29,9 @@ type Setup struct {
 	client *api.Client // nil without watchers
 }
 
+// Server returns how to log in to the server that is backed up.
+func (s *Setup) Server() mysql.Config { return s.server }
+
 // Prepare builds a Setup. It reads certificates and secrets and opens the stores, so that errors show before anything starts.
 func Prepare(ctx context.Context, cfg config.Dump, logTo io.Writer) (s *Setup, err error) {
 	s = &Setup{cfg: cfg}

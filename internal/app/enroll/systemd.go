@@ -13,12 +13,20 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
+// commandTimeout limits a program. systemd itself waits for ever for some units, MySQL's among them.
+const commandTimeout = 15 * time.Minute
+
 // command runs a program and returns what it printed. The error has that too.
 func command(ctx context.Context, program string, args ...string) (string, error) {
-	out, err := exec.CommandContext(ctx, program, args...).CombinedOutput()
+	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, fmt.Errorf(
+		"\"%s %s\" has not ended within %s; \"systemctl list-jobs\" shows what goes on", program, strings.Join(args, " "), commandTimeout))
+	defer cancel()
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.WaitDelay = 5 * time.Second // a child of it may keep the output open
+	out, err := cmd.CombinedOutput()
 	text := strings.TrimSpace(string(out))
 	if err != nil {
-		return text, cmp.Or(ctx.Err(), fmt.Errorf("%s", cmp.Or(text, program+": "+err.Error())))
+		return text, cmp.Or(context.Cause(ctx), fmt.Errorf("%s", cmp.Or(text, program+": "+err.Error())))
 	}
 	return text, nil
 }

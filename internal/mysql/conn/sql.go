@@ -4,6 +4,9 @@ const (
 	// GrantsSQL lists the session's own privileges. It works on every MySQL version.
 	GrantsSQL = `SHOW GRANTS`
 
+	// pingSQL asks for a sign of life. It works on every MySQL version, and needs no privilege.
+	pingSQL = `SELECT 1`
+
 	// otherLoginsSQL asks whether a user has an account for other hosts, or this server replicates with a client certificate.
 	// It needs MySQL 8.0 and AccountsPrivilege.
 	otherLoginsSQL = `SELECT EXISTS (SELECT User FROM mysql.user WHERE User = ?

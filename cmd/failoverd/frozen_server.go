@@ -1,0 +1,20 @@
+package main
+
+import (
+	"context"
+	"errors"
+
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+)
+
+// whileAnswering runs work, and ends it if the MySQL server freezes. hint then says how to go on.
+func (c *cli) whileAnswering(ctx context.Context, server mysql.Config, hint string, work func(context.Context) error) error {
+	ctx, stop := conn.WhileAnswering(ctx, server.Login(), c.limit(serverSilence))
+	defer stop()
+	err := work(ctx)
+	if silence, is := errors.AsType[*conn.SilenceError](context.Cause(ctx)); is && err != nil {
+		return &exitError{code: exitFailed, message: silence.Error(), cause: err, hint: hint}
+	}
+	return err
+}

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// The limits of waits that have no flag.
+const (
+	// frozenAfter is how long a watcher may give no sign of life before the next one is asked.
+	frozenAfter = 3 * time.Second
+	// leaderReturns is how long an order is followed while no leader answers.
+	leaderReturns = 30 * time.Second
+	// serverSilence is how long a MySQL server may give no sign of life during a backup or a restore.
+	serverSilence = 30 * time.Second
+	// inputSilence is how long a pipe on standard input may stay open without sending anything.
+	inputSilence = time.Minute
+)
+
+// limit returns one of these limits, shortened if a test is in a hurry.
+func (s streams) limit(d time.Duration) time.Duration { return d / time.Duration(max(s.hurry, 1)) }
+
+// patience tells when nothing has happened for too long.
+type patience struct {
+	limit time.Duration
+	since time.Time
+}
+
+func newPatience(limit time.Duration) *patience { return &patience{limit, time.Now()} }
+
+// renew notes that something has happened.
+func (p *patience) renew() { p.since = time.Now() }
+
+// over reports whether the limit has passed since then.
+func (p *patience) over() bool { return time.Since(p.since) > p.limit }
+
+// standstill is the flag --wait of a command that follows work of any length.
+type standstill struct {
+	cmd  *cobra.Command
+	wait time.Duration
+}
+
+func (s *standstill) flag(cmd *cobra.Command) {
+	s.cmd = cmd
+	cmd.Flags().DurationVar(&s.wait, "wait", 30*time.Minute,
+		"how long to follow it while it gets no further; at least twice --timeout by default")
+}
+
+func (s *standstill) check() error {
+	if s.wait <= 0 {
+		return usagef("--wait must be above 0")
+	}
+	return nil
+}
+
+// patience begins the wait. Unless the flag was given, it outlasts the timeout of the work itself.
+func (s *standstill) patience(timeout time.Duration) *patience {
+	if s.cmd.Flags().Changed("wait") {
+		return newPatience(s.wait)
+	}
+	return newPatience(max(s.wait, 2*timeout))
+}
+
+// stoodStill is the error of work that has got no further within p. where says what it waits for.
+func stoodStill(work string, p *patience, where string) *exitError {
+	text := fmt.Sprintf("%s has got no further for %s, and goes on without this command", work, p.limit)
+	if where != "" {
+		text += ": " + where
+	}
+	return &exitError{code: exitUnknown, message: text}
+}

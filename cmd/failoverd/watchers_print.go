@@ -1,0 +1,92 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
+)
+
+// printWatchers prints a row for each watcher, and how many of them answer.
+func (c *cli) printWatchers(s api.Status) {
+	if len(s.Watchers) == 0 {
+		c.sayNoCluster(s.Watcher)
+		return
+	}
+	t := table{whole: 1}
+	t.head("WATCHER", "ROLE", "RAFT", "API", "HEARD")
+	for _, w := range s.Watchers {
+		t.row(cell{w.ID, console.Bold}, roleCell(s, w), plain(w.Raft), plain(w.API), plain(heardText(s, w)))
+	}
+	c.printTable(t)
+	c.say("", answeringText(s.Answering()))
+	if s.Leader.ID == "" {
+		c.say("", c.paint(console.Bad, "no watcher leads")+": this is what "+s.Watcher+" knows; a majority must be up and see each other")
+	}
+}
+
+func roleCell(s api.Status, w api.Watcher) cell {
+	switch presence := s.PresenceOf(w); {
+	case presence == api.PresenceSilent:
+		return cell{"no answer", console.Bad}
+	case presence == api.PresenceUnknown:
+		return cell{"unknown", console.Warn}
+	case w.Leader:
+		return cell{"leader", console.Good}
+	case !w.Voter:
+		return cell{"no voter yet", console.Warn}
+	}
+	return plain("follower")
+}
+
+func heardText(s api.Status, w api.Watcher) string {
+	switch {
+	case w.LastContactMs >= 1000:
+		return console.Age(w.LastContactMs) + " ago"
+	case w.LastContactMs >= 0:
+		return console.Took(w.LastContactMs) + " ago"
+	case s.PresenceOf(w) == api.PresenceSilent:
+		return "never"
+	}
+	return ""
+}
+
+// answeringText says how many watchers answer, and names the others.
+func answeringText(a api.Answering) string {
+	if missing := a.Missing(); missing != "" {
+		return a.String() + ": " + missing
+	}
+	return a.String()
+}
+
+// leaderText is the beginning of the status: who leads, and how many watchers answer.
+func (c *cli) leaderText(s api.Status) string {
+	a := s.Answering()
+	answering := a.String()
+	if !a.All() {
+		answering = c.paint(console.Warn, answering)
+	}
+	switch {
+	case s.Leader.ID == "":
+		return c.paint(console.Bad, "no watcher leads") + fmt.Sprintf(", %s answered (%d voters)", s.Watcher, a.Voters())
+	case !s.Leads:
+		return fmt.Sprintf("%s leads, %s", s.Leader.ID, answering) + c.paint(console.Warn, "; this is the view of "+s.Watcher+" alone")
+	}
+	return fmt.Sprintf("%s leads, %s, term %d", s.Leader.ID, answering, s.Term)
+}
+
+// sayMissingWatchers names the watchers that are not known to answer, and says what that means.
+func (c *cli) sayMissingWatchers(s api.Status) {
+	a := s.Answering()
+	text := a.Missing()
+	if text == "" {
+		return
+	}
+	if s.Leads && len(a.Answer) == a.Voters()/2+1 {
+		text += "; if one more fails, nothing is promoted"
+	}
+	if len(a.Silent) > 0 {
+		text += ". \"systemctl status failoverd-watcher\" there may say why"
+	}
+	c.say("  watchers: ", text)
+}

@@ -1,0 +1,55 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+)
+
+// errSilent is why a request to a frozen watcher ends.
+var errSilent = errors.New("it gives no sign of life")
+
+// changePatience is how many times longer than FrozenAfter a change is waited for, because giving up leaves its outcome unknown.
+const changePatience = 4
+
+// whileAlive returns a context that ends when the watcher at address has given no sign of life for limit. It asks /livez meanwhile,
+// so a slow request to a living watcher is not cut off.
+func (c *Client) whileAlive(ctx context.Context, address *url.URL, limit time.Duration) (context.Context, func()) {
+	ctx, heard, stop := untilSilent(ctx, limit)
+	livez := address.Scheme + "://" + address.Host + "/livez"
+	go func() {
+		for retry.Sleep(ctx, limit/3) {
+			if c.answers(ctx, livez) {
+				heard(limit)
+			}
+		}
+	}()
+	return ctx, stop
+}
+
+// answers reports whether a GET request gets any response.
+func (c *Client) answers(ctx context.Context, address string) bool {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return false
+	}
+	response, err := c.reads.Do(request)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	_, err = io.Copy(io.Discard, io.LimitReader(response.Body, maxReply))
+	return err == nil
+}
+
+// untilSilent returns a context that ends after limit. Each call of heard sets a new limit, from then on.
+func untilSilent(ctx context.Context, limit time.Duration) (_ context.Context, heard func(next time.Duration), stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(limit, func() { cancel(errSilent) })
+	return ctx, func(next time.Duration) { timer.Reset(next) }, func() { timer.Stop(); cancel(nil) }
+}

@@ -1,0 +1,150 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+)
+
+// search is the way of one request from watcher to watcher, until the leader answers.
+type search struct {
+	*Client
+	exchange
+	// named are further base URLs, which watchers without a leader have named.
+	named []string
+	// alone is the best reply of a watcher that does not lead. It is used if no leader is found.
+	alone *reply
+	// down says why each host did not answer in this round, so that a frozen leader is waited for only once.
+	down map[string]error
+}
+
+// do sends the request and decodes the response. While no watcher answers or leads, it retries for up to RetryFor.
+func (c *Client) do(ctx context.Context, e exchange) error {
+	s, giveUp := &search{Client: c, exchange: e}, time.Now().Add(c.RetryFor)
+	for {
+		err := s.round(ctx)
+		if !IsRetryable(err) {
+			return err
+		}
+		settles := s.alone != nil && !c.SeeksLeader
+		if !settles && time.Now().Before(giveUp) && retry.Sleep(ctx, 200*time.Millisecond) {
+			continue
+		}
+		if s.alone == nil || errors.Is(ctx.Err(), context.Canceled) {
+			return err
+		}
+		if c.OnLeaderless != nil {
+			c.OnLeaderless(s.alone.leaderless)
+		}
+		return s.decode(*s.alone)
+	}
+}
+
+// IsRetryable reports whether err means that no watcher or no leader was reachable. Such a request has changed nothing.
+func IsRetryable(err error) bool {
+	return errors.Is(err, ErrUnreachable) || errors.Is(err, ErrNoQuorum)
+}
+
+// round asks each watcher in turn. It moves on to the next only if one is unreachable or does not lead to the leader.
+func (s *search) round(ctx context.Context) error {
+	var failures []string
+	var noQuorum error
+	s.down = map[string]error{}
+	given := s.watchers()
+	first := int(s.first.Load())
+	for i := 0; i < len(given)+len(s.named); i++ {
+		at := (first + i) % len(given)
+		base := given[at]
+		if i >= len(given) {
+			base = s.named[i-len(given)]
+		}
+		r, err := s.followRedirects(ctx, base+s.path)
+		if i < len(given) && s.down[hostOf(base)] != nil && !errors.Is(ctx.Err(), context.Canceled) {
+			s.first.Store(int32((at + 1) % len(given))) // also for a caller whose time is used up by one frozen watcher
+		}
+		s.learn(r.peers, given)
+		switch {
+		case errors.Is(err, ErrUnreachable):
+			failures = append(failures, reasonOf(err))
+		case err != nil:
+			return err
+		case errors.Is(r.refusal, ErrNoQuorum):
+			noQuorum = r.refusal
+		case r.leaderless != "":
+			if s.alone == nil || r.refusal == nil {
+				s.alone = &r
+			}
+		default:
+			if i < len(given) {
+				s.first.Store(int32(at))
+			}
+			return s.decode(r)
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return cmp.Or(noQuorum, fmt.Errorf("%w: %s", ErrUnreachable, strings.Join(failures, "; ")))
+}
+
+// learn adds the watchers that one without a leader has named to those that are asked.
+func (s *search) learn(peers, given []string) {
+	for _, peer := range peers {
+		isNew := !slices.Contains(given, peer) && !slices.Contains(s.named, peer)
+		if s.SeeksLeader && isNew && len(s.named) < maxNamed && strings.HasPrefix(peer, "https://") == (s.tls() != nil) {
+			s.named = append(s.named, peer)
+		}
+	}
+}
+
+// followRedirects sends the request to one watcher and follows redirects to the leader. The error says why no reply came.
+func (s *search) followRedirects(ctx context.Context, address string) (r reply, err error) {
+	asked := hostOf(address)
+	for range maxHops {
+		host := hostOf(address)
+		if err = s.down[host]; err == nil {
+			r, err = s.roundTrip(ctx, address, s.exchange)
+		}
+		if errors.Is(err, ErrUnreachable) {
+			s.down[host] = err
+			if host != asked {
+				err = fmt.Errorf("%w: %s refers to the leader at %s", ErrUnreachable, asked, reasonOf(err))
+			}
+		}
+		if err != nil || r.next == "" {
+			return r, err
+		}
+		address = r.next
+	}
+	return reply{refusal: &Error{Code: NoQuorum, Message: "the watchers do not agree on who leads", Help: HelpNoQuorum}}, nil
+}
+
+// decode returns the reply's refusal, or stores its body in the exchange's variable.
+func (e exchange) decode(r reply) error {
+	if r.refusal != nil || e.out == nil {
+		return r.refusal
+	}
+	if err := json.Unmarshal(r.body, e.out); err != nil {
+		return fmt.Errorf("%s did not answer as a watcher does, check its address: %w", r.host, err)
+	}
+	return nil
+}
+
+// reasonOf returns the text of an ErrUnreachable without its first words.
+func reasonOf(err error) string { return strings.TrimPrefix(err.Error(), ErrUnreachable.Error()+": ") }
+
+// hostOf returns the host:port of a URL.
+func hostOf(address string) string {
+	if u, err := url.Parse(address); err == nil {
+		return u.Host
+	}
+	return address
+}
