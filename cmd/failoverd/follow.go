@@ -68,7 +68,8 @@ reload fails. When all sources are away the last good config stays in force.`,
 	f.StringVarP(&path, "config", "c", "/etc/failoverd/follow.yaml", "configuration `file`")
 	f.BoolVar(&once, "once", false, "bring everything up to date once, then exit")
 	f.BoolVar(&noop, "noop", false, "show what would change, as diffs, and change nothing; implies --once")
-	f.StringArrayVar(&proxies, "proxy", nil, "lead connections to this port to the present writer, as `[PRODUCT=]HOST:PORT`; may be repeated")
+	f.StringArrayVar(&proxies, "proxy", nil,
+		"lead connections to the present writer from this `[PRODUCT=]HOST:PORT`, or from a Unix socket's /PATH; may be repeated")
 	f.StringVar(&level, "log-level", "info", "debug, info, warn or error")
 	f.BoolVar(&asJSONLog, "log-json", false, "log as JSON")
 	return cmd

@@ -76,9 +76,7 @@ func Run(ctx context.Context, cfg Config, logger hclog.Logger) error {
 			logger.Error("proxy not started: restart this process", "error", err)
 			continue
 		}
-		if holder, can := any(p).(Holder); can {
-			holders[c.Name()] = holder
-		}
+		holders[c.Name()] = p
 		wg.Go(func() { forward(ctx, configs, c, p, known, logger) })
 	}
 	if len(holders) > 0 && len(cfg.Endpoints) > 0 {

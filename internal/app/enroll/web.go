@@ -84,6 +84,9 @@ func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 	return nil
 }
 
+// socketDir is the RuntimeDirectory of the follower's unit.
+const socketDir = "/run/failoverd"
+
 // checkProxy refuses a proxy that could not work.
 func (h *host) checkProxy(ctx context.Context, one proxy.Config) error {
 	switch {
@@ -91,7 +94,10 @@ func (h *host) checkProxy(ctx context.Context, one proxy.Config) error {
 		return usagef("the token is for all products: give --proxy PRODUCT=%s for each that this host needs", DefaultProxy)
 	case h.product != "" && one.Product != h.product:
 		return usagef("the token is for %s, so this host cannot follow %s: a token without --product is for all", h.product, one.Product)
-	case followUnit.property(ctx, "ActiveState") == "active": // it has the port itself
+	case filepath.IsAbs(one.Writer) && filepath.Dir(one.Writer) != socketDir:
+		return usagef("the follower's unit cannot make the socket %s: give a path in %s, such as %[2]s/%s.sock", one.Writer, socketDir,
+			one.Product)
+	case filepath.IsAbs(one.Writer), followUnit.property(ctx, "ActiveState") == "active": // it has the port itself
 		return nil
 	}
 	listener, err := net.Listen("tcp", one.Writer)

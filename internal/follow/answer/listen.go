@@ -4,25 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/failoverd/failoverd/internal/host/socket"
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
 const (
-	// longestPath is how long the path of a socket may be on every system (unix(7), sun_path), in bytes.
-	longestPath = 103
-	// askTimeout is how long the owner of a socket that is there already may take to accept a connection.
-	askTimeout = time.Second
 	// headerTimeout is how long a client may take to say what it wants.
 	headerTimeout = 5 * time.Second
 	idleTimeout   = 2 * time.Minute
@@ -33,10 +27,7 @@ const (
 // CheckAddress says whether Listen may listen there: at a port of a loopback address, or at a Unix socket.
 func CheckAddress(address string) error {
 	if filepath.IsAbs(address) {
-		if len(address) > longestPath {
-			return fmt.Errorf("the path of a socket has %d bytes at most, and this one has %d", longestPath, len(address))
-		}
-		return nil
+		return socket.CheckPath(address)
 	}
 	// Nobody has to prove who they are here, so that other machines must not get in.
 	if at, err := netip.ParseAddrPort(address); err != nil || !at.Addr().IsLoopback() {
@@ -68,47 +59,7 @@ func listen(address string) (net.Listener, error) {
 	if !filepath.IsAbs(address) {
 		return net.Listen("tcp", address)
 	}
-	if err := os.MkdirAll(filepath.Dir(address), 0o755); err != nil {
-		return nil, err
-	}
-	listener, err := net.Listen("unix", address)
-	if errors.Is(err, syscall.EADDRINUSE) {
-		if err := removeStale(address); err != nil {
-			return nil, err
-		}
-		listener, err = net.Listen("unix", address)
-	}
-	if err != nil {
-		return nil, err
-	}
-	// Every account may ask, as at a port. Who is to be kept out is kept out of the directory.
-	if err := os.Chmod(address, 0o666); err != nil {
-		return nil, errors.Join(err, listener.Close())
-	}
-	return listener, nil
-}
-
-// removeStale removes a socket that nobody listens at.
-func removeStale(path string) error {
-	info, err := os.Lstat(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if info.Mode().Type() != fs.ModeSocket {
-		return errors.New("a file that is no socket is there: give another path, or remove it")
-	}
-	connection, err := net.DialTimeout("unix", path, askTimeout)
-	if err == nil {
-		_ = connection.Close()
-		return errors.New("another process listens there: give another path, or stop that process")
-	}
-	if !errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("a socket is there, and it is not known whether somebody uses it: %w", err)
-	}
-	return os.Remove(path)
+	return socket.Listen(address)
 }
 
 // Serve answers until ctx ends, and closes the listeners then. The error is that of a listener which broke.

@@ -3,17 +3,20 @@ package proxy
 import (
 	"fmt"
 	"net"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/host/socket"
 )
 
 // Config is one item of proxies in follow.yaml.
 type Config struct {
 	// Product is whose servers it leads to. It may be empty while only one is published.
 	Product string `yaml:"product"`
-	// Writer and Readers are the ports to listen on, HOST:PORT. One of them may be empty.
+	// Writer and Readers are the ports to listen on, HOST:PORT, or the absolute paths of Unix sockets. One of them may be empty.
 	Writer  string `yaml:"writer"`
 	Readers string `yaml:"readers"`
 	// Zone is the web server's. Its readers come first.
@@ -22,15 +25,19 @@ type Config struct {
 	Wait time.Duration `yaml:"wait"`
 }
 
-// Parse reads a proxy as the command line has it, [PRODUCT=]HOST:PORT.
+// Parse reads a proxy as the command line has it, [PRODUCT=]HOST:PORT or [PRODUCT=]/PATH.
 func Parse(text string) (Config, error) {
 	product, addr, named := strings.Cut(text, "=")
-	if !named {
-		product, addr = "", text
+	if !named || filepath.IsAbs(text) {
+		product, addr, named = "", text, false
 	}
 	c := Config{Product: product, Writer: addr}
-	if _, why := c.Check(); why != "" || named && product == "" {
-		return Config{}, fmt.Errorf("%q is not [PRODUCT=]HOST:PORT, such as shop=127.0.0.1:3306", text)
+	_, why := c.Check()
+	switch {
+	case why != "" && filepath.IsAbs(addr):
+		return Config{}, fmt.Errorf("%q %s", addr, why)
+	case why != "" || named && product == "":
+		return Config{}, fmt.Errorf("%q is not [PRODUCT=]HOST:PORT, such as shop=127.0.0.1:3306, nor [PRODUCT=]/PATH of a Unix socket", text)
 	}
 	return c, nil
 }
@@ -41,8 +48,12 @@ func (c Config) Check() (key, why string) {
 		return "writer", "is missing, and readers too: name a port to listen on, such as 127.0.0.1:3306"
 	}
 	for _, port := range []struct{ key, addr string }{{"writer", c.Writer}, {"readers", c.Readers}} {
-		if port.addr != "" && !isAddress(port.addr) {
-			return port.key, "is not HOST:PORT, such as 127.0.0.1:3306"
+		if filepath.IsAbs(port.addr) {
+			if err := socket.CheckPath(port.addr); err != nil {
+				return port.key, "is too long: " + err.Error()
+			}
+		} else if port.addr != "" && !isAddress(port.addr) {
+			return port.key, "is not HOST:PORT, such as 127.0.0.1:3306, nor the absolute path of a Unix socket"
 		}
 	}
 	if c.Writer == c.Readers {
@@ -66,6 +77,8 @@ type port struct {
 	addr    string
 	purpose purpose
 }
+
+func (p port) isSocket() bool { return filepath.IsAbs(p.addr) }
 
 func (c Config) ports() []port {
 	return slices.DeleteFunc([]port{{c.Writer, writes}, {c.Readers, reads}}, func(p port) bool { return p.addr == "" })

@@ -21,15 +21,8 @@ const (
 	refuseLimit = time.Second
 )
 
-// session is a client that is joined to a server.
-type session struct {
-	listener *listener
-	addr     string // the server's
-	*line           // how its bytes go
-}
-
 // serve finds a server for a client and joins them.
-func (d *listener) serve(client *net.TCPConn) {
+func (d *listener) serve(client net.Conn) {
 	begin := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), d.p.cfg.Wait)
 	defer cancel()
@@ -52,7 +45,7 @@ func (d *listener) serve(client *net.TCPConn) {
 		_ = server.Close()
 		_ = client.Close()
 		d.ended(s)
-	} else if err := d.p.relays.join(s, client, server); err != nil {
+	} else if err := s.carrier.join(client, server); err != nil {
 		d.p.logger.Error("connection closed", "error", advise(err))
 	}
 	d.queue.leave(how, time.Since(begin))
@@ -60,7 +53,7 @@ func (d *listener) serve(client *net.TCPConn) {
 
 // attend watches a client that has nothing to say yet: when it leaves, or speaks first, which no client of MySQL does,
 // the search for a server ends. The returned function ends the watch and says whether the client is still there.
-func attend(client *net.TCPConn, giveUp func()) (present func() bool) {
+func attend(client net.Conn, giveUp func()) (present func() bool) {
 	left := make(chan bool, 1)
 	go func() {
 		_, err := client.Read(make([]byte, 1))
@@ -145,8 +138,7 @@ func (d *listener) round(ctx context.Context, r route, over <-chan struct{}, pau
 		d.reserve(to.addr)
 		server, greeting, err := d.greetingOf(ctx, to.addr, len(r.servers) > 1)
 		if err == nil {
-			s := &session{listener: d, addr: to.addr, line: d.p.relays.line()}
-			s.activity.note(true) // the greeting
+			s := newSession(d, to.addr, greeting)
 			if d.admit(s, over) {
 				return s, server, greeting, nil
 			}

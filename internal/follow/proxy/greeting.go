@@ -2,23 +2,12 @@ package proxy
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"syscall"
 	"time"
-)
-
-// The head of a packet: three bytes of length and one that counts packets. See "MySQL Packets" in MySQL's source documentation.
-const packetHead = 4
-
-const (
-	// errorPacket is the first byte of a packet that reports an error.
-	errorPacket = 0xff
-	// errorNumber is ER_SERVER_SHUTDOWN, which clients know as a reason to connect anew.
-	errorNumber = 1053
 )
 
 // greetingOf connects to a server and returns the start of its greeting. One of several has less time. When the server
@@ -69,22 +58,11 @@ func plain(err error) error {
 
 // refuse tells a client why it gets no server, as a server would: in place of the greeting. packet is the answer of a
 // server that refused, if there was one.
-func refuse(client *net.TCPConn, packet []byte, reason error, waited time.Duration) {
+func refuse(client net.Conn, packet []byte, reason error, waited time.Duration) {
 	if len(packet) == 0 {
-		packet = errorOf(fmt.Sprintf("failoverd: %s (waited %s)", reason, waited.Round(100*time.Millisecond)))
+		packet = errorOf(0, fmt.Sprintf("failoverd: %s (waited %s)", reason, waited.Round(100*time.Millisecond)))
 	}
 	_ = client.SetWriteDeadline(time.Now().Add(refuseLimit))
 	_, _ = client.Write(packet)
 	_ = client.Close()
-}
-
-// errorOf is an error packet as it stands before the greeting: without an SQL state.
-func errorOf(message string) []byte {
-	const most = 512 // what clients keep of a message
-	message = message[:min(len(message), most)]
-	packet := []byte{0, 0, 0, 0, errorPacket, 0, 0}
-	binary.LittleEndian.PutUint16(packet[packetHead+1:], errorNumber)
-	packet = append(packet, message...)
-	binary.LittleEndian.PutUint16(packet, uint16(len(packet)-packetHead))
-	return packet
 }

@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/host/socket"
 )
 
 // listener is one port of the proxy: its open sessions, and the route for new ones.
@@ -20,9 +24,10 @@ type listener struct {
 	queue queue
 
 	mu       sync.Mutex
-	socket   *net.TCPListener
+	socket   net.Listener
 	route    route
-	over     chan struct{} // closed when the route is replaced
+	holds    int           // while there is one, new connections do not go to the writer
+	over     chan struct{} // closed when the route is replaced, or a hold changes it
 	sessions map[*session]struct{}
 	servers  map[string]*serverStats
 }
@@ -62,27 +67,42 @@ func (d *listener) listen(ctx context.Context) error {
 	if d.socket != nil || d.closed() {
 		return nil
 	}
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", d.addr)
-	switch {
-	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("port %s is in use by another program: stop that one, or choose another port", d.addr)
-	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("port %s may only be opened by root or with CAP_NET_BIND_SERVICE", d.addr)
-	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("%s is no address of this machine", d.addr)
-	case err != nil:
-		return fmt.Errorf("port %s: %w", d.addr, err)
+	l, err := d.open(ctx)
+	if err != nil {
+		return err
 	}
-	d.socket = l.(*net.TCPListener)
+	d.socket = l
 	d.p.logger.Info("listening", "addr", d.addr, "for", string(d.purpose))
-	go d.accept(d.socket)
+	go d.accept(l)
 	return nil
 }
 
-func (d *listener) accept(l *net.TCPListener) {
+func (p port) open(ctx context.Context) (net.Listener, error) {
+	if p.isSocket() {
+		l, err := socket.Listen(p.addr)
+		if err != nil {
+			return nil, fmt.Errorf("socket %s: %w", p.addr, err)
+		}
+		return l, nil
+	}
+	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", p.addr)
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return nil, fmt.Errorf("port %s is in use by another program: stop that one, or choose another port", p.addr)
+	case errors.Is(err, syscall.EACCES):
+		return nil, fmt.Errorf("port %s may only be opened by root or with CAP_NET_BIND_SERVICE", p.addr)
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		return nil, fmt.Errorf("%s is no address of this machine", p.addr)
+	case err != nil:
+		return nil, fmt.Errorf("port %s: %w", p.addr, err)
+	}
+	return l, nil
+}
+
+func (d *listener) accept(l net.Listener) {
 	crowded := false
 	for {
-		client, err := l.AcceptTCP()
+		client, err := l.Accept()
 		switch {
 		case err == nil:
 			crowded = false
@@ -110,18 +130,25 @@ func advise(err error) error {
 	return err
 }
 
+// close closes the port and cuts its sessions.
 func (d *listener) close() {
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.closed() {
-		return
+	if !d.closed() {
+		close(d.done)
+		d.endRoute()
+		if d.socket != nil {
+			_ = d.socket.Close()
+		}
 	}
-	close(d.done)
+	sessions := slices.Collect(maps.Keys(d.sessions))
+	d.mu.Unlock()
+	cutAll(sessions)
+}
+
+// endRoute has the connections that are being made ask for the route again. The caller holds d.mu.
+func (d *listener) endRoute() {
 	close(d.over)
 	d.over = make(chan struct{})
-	if d.socket != nil {
-		_ = d.socket.Close()
-	}
 }
 
 func (d *listener) closed() bool {
@@ -133,17 +160,21 @@ func (d *listener) closed() bool {
 	}
 }
 
-// currentRoute returns the route, and a channel that is closed when it is replaced.
+// currentRoute returns the route for new connections, and a channel that is closed when it is replaced.
 func (d *listener) currentRoute() (route, <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.holds > 0 {
+		return d.route.withoutWriter(), d.over
+	}
 	return d.route, d.over
 }
 
 // hasServer says whether the route has a server.
 func (d *listener) hasServer() bool {
-	r, _ := d.currentRoute()
-	return len(r.servers) > 0
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.route.servers) > 0
 }
 
 // setRoute replaces the route, and returns when the connections to an old master are cut.
@@ -155,8 +186,7 @@ func (d *listener) setRoute(now route) (changed bool) {
 		return false
 	}
 	d.route = now
-	close(d.over)
-	d.over = make(chan struct{})
+	d.endRoute()
 	var dead, leaving []*session
 	for s := range d.sessions {
 		switch fateOf(s.addr, before, now) {
@@ -168,7 +198,7 @@ func (d *listener) setRoute(now route) (changed bool) {
 	}
 	d.mu.Unlock()
 	start, waiting := time.Now(), d.queue.length()
-	d.p.relays.cut(dead)
+	cutAll(dead)
 	d.p.logger.Info("connections lead elsewhere", "for", string(d.purpose), "epoch", now.epoch, "to", now.String(),
 		"cut", len(dead), "took", time.Since(start).Round(time.Microsecond), "leaving", len(leaving), "waiting", waiting)
 	if len(leaving) > 0 {
@@ -177,10 +207,9 @@ func (d *listener) setRoute(now route) (changed bool) {
 	return true
 }
 
-// drainReaders closes connections to servers that are no readers any more: as soon as they are silent after an answer, and
+// drainReaders closes connections to servers that are no readers any more: as soon as they are silent outside a transaction, and
 // all of them after the grace.
 func (d *listener) drainReaders(leaving []*session) {
-	last := map[*session]uint32{}
 	end := time.After(grace)
 	look := time.NewTicker(quietFor)
 	defer look.Stop()
@@ -195,16 +224,13 @@ func (d *listener) drainReaders(leaving []*session) {
 		}
 		var quiet, busy []*session
 		for _, s := range d.stillLeaving(leaving) {
-			now := s.activity.Load()
-			before, seen := last[s]
-			if late || seen && now == before && answered(now) {
+			if late || s.gate.unusedFor(quietFor, time.Now()) {
 				quiet = append(quiet, s)
 			} else {
-				last[s] = now
 				busy = append(busy, s)
 			}
 		}
-		d.p.relays.cut(quiet)
+		cutAll(quiet)
 		leaving = busy
 	}
 }
@@ -234,6 +260,7 @@ func (d *listener) admit(s *session, begun <-chan struct{}) bool {
 }
 
 func (d *listener) ended(s *session) {
+	s.ended.Store(true)
 	d.mu.Lock()
 	delete(d.sessions, s)
 	d.mu.Unlock()
@@ -285,7 +312,7 @@ func (d *listener) release(addr string, failed bool) {
 func (d *listener) local() netip.AddrPort {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.socket == nil {
+	if d.socket == nil || d.isSocket() {
 		return netip.AddrPort{}
 	}
 	at := d.socket.Addr().(*net.TCPAddr).AddrPort()

@@ -1,6 +1,7 @@
 // Package proxy is a TCP proxy on a web server, for applications that cannot take a new configuration. Each new
 // connection goes to the writer of the newest epoch, or, on a second port, to a reader. What is connected to an older
-// epoch's writer is cut, and while no server takes writes new connections wait.
+// epoch's writer is cut, and while no server takes writes new connections wait. Before a switchover, Hold lets running
+// work end.
 //
 // In MySQL's protocol the server speaks first. So a client is joined to a server only when this one has greeted: until
 // then a client notices nothing but time, whatever happens to the server.
@@ -23,7 +24,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Proxy serves the ports of one Config. Listen, Follow and Close are for one goroutine.
+// Proxy serves the ports of one Config. Listen, Follow and Close are for one goroutine; Hold may be called beside them.
 type Proxy struct {
 	cfg       Config
 	logger    hclog.Logger

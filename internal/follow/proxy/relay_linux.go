@@ -6,16 +6,17 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
-// relays carry the bytes of all connections. Each relay is one loop over one epoll instance, and moves bytes from socket
-// to socket by splice(2), so that they never enter this process. io.Copy does that too, but wakes a goroutine for each
-// message, asks for more after each, and holds two pipes a connection: that costs a fifth of the queries per second.
+// relays carry the bytes of all TCP connections. Each relay is one loop over one epoll instance, with one buffer. A pump wakes a
+// goroutine for each message and asks for more after each: that costs a fifth of the queries per second.
 type relays struct {
 	all  []*relay
 	turn atomic.Uint32
@@ -42,22 +43,21 @@ func newRelays() (*relays, error) {
 	return rs, nil
 }
 
-// line is how a session's bytes go. All but activity belong to the relay's loop.
+// line is a carrier whose bytes a relay moves. Its ends and over belong to the relay's loop.
 type line struct {
 	relay          *relay
+	session        *session
 	client, server *end
 	over           bool
-	activity       activity
 }
 
-// line gives a new session to a relay, which carries nothing before it is joined.
-func (rs *relays) line() *line {
-	return &line{relay: rs.all[int(rs.turn.Add(1))%len(rs.all)]}
+// carrierFor gives a new session to a relay, which carries nothing before it is joined.
+func (rs *relays) carrierFor(s *session) carrier {
+	return &line{relay: rs.all[int(rs.turn.Add(1))%len(rs.all)], session: s}
 }
 
-// join hands the two ends over; they are closed when the session ends, or at once on error.
-func (rs *relays) join(s *session, client, server *net.TCPConn) error {
-	clientFD, clientErr := takeOver(client)
+func (l *line) join(client net.Conn, server *net.TCPConn) error {
+	clientFD, clientErr := takeOver(client.(*net.TCPConn))
 	serverFD, serverErr := takeOver(server)
 	if err := errors.Join(clientErr, serverErr); err != nil {
 		for _, fd := range []int{clientFD, serverFD} {
@@ -65,10 +65,10 @@ func (rs *relays) join(s *session, client, server *net.TCPConn) error {
 				_ = unix.Close(fd)
 			}
 		}
-		s.listener.ended(s)
+		l.session.listener.ended(l.session)
 		return err
 	}
-	s.relay.post(func() { s.relay.add(s, clientFD, serverFD) })
+	l.relay.post(func() { l.relay.add(l, clientFD, serverFD) })
 	return nil
 }
 
@@ -84,25 +84,19 @@ func takeOver(conn *net.TCPConn) (fd int, err error) {
 	return fd, errors.Join(controlErr, err)
 }
 
-// cut ends sessions at once: what is on its way to the server is dropped, in the kernel too, and what the server has
-// said already reaches the client. It returns when all are closed.
-func (rs *relays) cut(sessions []*session) {
-	if len(sessions) == 0 {
-		return
-	}
-	var all sync.WaitGroup
-	for _, r := range rs.all {
-		all.Add(1)
-		r.post(func() {
-			defer all.Done()
-			for _, s := range sessions {
-				if s.relay == r {
-					r.cut(s)
-				}
-			}
-		})
-	}
-	all.Wait()
+func (l *line) resume() {
+	l.relay.post(func() {
+		if !l.over && l.client != nil && l.client.gated {
+			l.relay.pass(l.client, l.client.held)
+		}
+	})
+}
+
+func (l *line) cut(done func()) {
+	l.relay.post(func() {
+		l.relay.cut(l)
+		done()
+	})
 }
 
 func (rs *relays) close() {
@@ -112,10 +106,8 @@ func (rs *relays) close() {
 }
 
 const (
-	// chunk is the most that is moved at a time: what a pipe holds.
+	// chunk is the most that is moved at a time.
 	chunk = 64 << 10
-	// spares is how many empty pipes are kept.
-	spares = 16
 	// lastWords is how many chunks of a server are still delivered when its session is cut.
 	lastWords = 16
 )
@@ -123,8 +115,7 @@ const (
 // relay is one loop. Only its goroutine touches the ends and their sockets; others give it orders.
 type relay struct {
 	epoll, wake int
-	pipe        pipe // empty between two events
-	spare       []pipe
+	buffer      []byte // unused between two events
 	ends        []*end // by socket
 	ending      bool
 
@@ -138,36 +129,16 @@ type relay struct {
 type end struct {
 	fd       int
 	peer     *end
-	session  *session
-	held     *pipe // has what came from here and the peer does not take yet; nothing more is read meanwhile
-	left     int   // bytes in it
-	last     bool  // no more will come from here
+	line     *line
+	held     []byte // came from here and has not gone to the peer yet; nothing more is read meanwhile
+	gated    bool   // held waits for the gate, and not for the peer
+	last     bool   // no more will come from here
 	interest uint32
 }
 
-type pipe struct{ out, in int }
-
-var none = pipe{-1, -1}
-
-func newPipe() (pipe, error) {
-	var fds [2]int
-	if err := unix.Pipe2(fds[:], unix.O_NONBLOCK|unix.O_CLOEXEC); err != nil {
-		return none, os.NewSyscallError("pipe2", err)
-	}
-	return pipe{out: fds[0], in: fds[1]}, nil
-}
-
-func (p pipe) close() {
-	_ = unix.Close(p.out)
-	_ = unix.Close(p.in)
-}
-
 func newRelay() (*relay, error) {
-	r := &relay{ended: make(chan struct{})}
+	r := &relay{buffer: make([]byte, chunk), ended: make(chan struct{})}
 	var err error
-	if r.pipe, err = newPipe(); err != nil {
-		return nil, err
-	}
 	if r.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
 		return nil, os.NewSyscallError("epoll_create1", err)
 	}
@@ -262,141 +233,123 @@ func (r *relay) obey() bool {
 	}
 	for _, e := range r.ends {
 		if e != nil {
-			r.cut(e.session)
+			r.cut(e.line)
 		}
-	}
-	if r.pipe != none {
-		r.pipe.close()
-	}
-	for _, p := range r.spare {
-		p.close()
 	}
 	_ = unix.Close(r.wake)
 	_ = unix.Close(r.epoll)
 	return true
 }
 
-func (r *relay) add(s *session, client, server int) {
-	s.client, s.server = &end{fd: client, session: s}, &end{fd: server, session: s}
-	s.client.peer, s.server.peer = s.server, s.client
-	if s.over || r.ending { // it was cut before it was joined
-		s.over = false
-		r.abort(s)
+func (r *relay) add(l *line, client, server int) {
+	l.client, l.server = &end{fd: client, line: l}, &end{fd: server, line: l}
+	l.client.peer, l.server.peer = l.server, l.client
+	if l.over || r.ending { // it was cut before it was joined
+		l.over = false
+		r.abort(l)
 		return
 	}
-	for _, e := range []*end{s.client, s.server} {
+	for _, e := range []*end{l.client, l.server} {
 		for e.fd >= len(r.ends) {
 			r.ends = append(r.ends, make([]*end, 1024)...)
 		}
 		r.ends[e.fd] = e
 		e.interest = unix.EPOLLIN
 		if err := unix.EpollCtl(r.epoll, unix.EPOLL_CTL_ADD, e.fd, &unix.EpollEvent{Events: e.interest, Fd: int32(e.fd)}); err != nil {
-			r.abort(s)
+			r.abort(l)
 			return
 		}
 	}
 }
 
 func (r *relay) handle(e *end, events uint32) {
-	if events&unix.EPOLLOUT != 0 && e.peer.held != nil {
-		r.deliver(e.peer)
+	if events&unix.EPOLLOUT != 0 && e.peer.blocked() {
+		r.deliver(e.peer, e.peer.held)
 	}
-	if e.session.over || events&(unix.EPOLLIN|unix.EPOLLHUP|unix.EPOLLERR) == 0 {
+	if e.line.over || events&(unix.EPOLLIN|unix.EPOLLHUP|unix.EPOLLERR) == 0 {
 		return
 	}
 	if e.interest&unix.EPOLLIN == 0 { // nothing is read here now, so this is the end of the connection
-		r.finish(e.session)
+		r.finish(e.line)
 		return
 	}
 	r.move(e)
 }
 
-// splice moves bytes within the kernel. As it never waits, Go's scheduler need not know of it.
-func splice(from, to, most int) (int, error) {
-	n, _, errno := unix.RawSyscall6(unix.SYS_SPLICE, uintptr(from), 0, uintptr(to), 0, uintptr(most), unix.SPLICE_F_NONBLOCK)
-	if errno != 0 {
-		return 0, errno
-	}
-	return int(n), nil
-}
+// blocked says whether the end has bytes that its peer does not take yet.
+func (e *end) blocked() bool { return e.held != nil && !e.gated }
 
-// move takes what came from one end to the other.
-func (r *relay) move(e *end) {
-	if r.pipe == none {
-		var err error
-		if r.pipe, err = newPipe(); err != nil { // there are no descriptors left: this session gives back its own
-			r.finish(e.session)
-			return
+// transfer is recvfrom(2) or sendto(2). As it never waits, Go's scheduler need not know of it.
+func transfer(call uintptr, fd int, b []byte) (int, unix.Errno) {
+	for {
+		n, _, errno := unix.RawSyscall6(call, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), unix.MSG_NOSIGNAL, 0, 0)
+		if errno != unix.EINTR {
+			return int(n), errno
 		}
 	}
-	n, err := splice(e.fd, r.pipe.in, chunk)
+}
+
+// move takes what came from one end to the other, and says whether there was anything.
+func (r *relay) move(e *end) bool {
+	n, errno := transfer(unix.SYS_RECVFROM, e.fd, r.buffer)
 	switch {
-	case errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EINTR):
-	case err != nil || n == 0 && e.peer.last:
-		r.finish(e.session)
+	case errno == unix.EAGAIN:
+	case errno != 0 || n == 0 && (e.peer.last || e.peer.gated):
+		r.finish(e.line)
 	case n == 0:
 		e.last = true
+		if e == e.line.server {
+			e.line.sayFarewell()
+		}
 		_ = unix.Shutdown(e.peer.fd, unix.SHUT_WR)
 		r.listen(e)
 	default:
-		e.session.activity.note(e == e.session.server)
-		e.left = n
-		r.deliver(e)
+		r.pass(e, r.buffer[:n])
+		return true
 	}
+	return false
 }
 
-// deliver empties the pipe with an end's bytes into its peer. If that one does not take all, the end keeps the pipe.
-func (r *relay) deliver(e *end) {
-	from := &r.pipe
-	if e.held != nil {
-		from = e.held
+// pass shows an end's bytes to the gate, and delivers them if it lets them through.
+func (r *relay) pass(e *end, b []byte) {
+	if g := &e.line.session.gate; e == e.line.server {
+		g.fromServer(b, time.Now())
+	} else if e.gated = !g.fromClient(b, time.Now()); e.gated {
+		r.hold(e, b)
+		return
 	}
-	for e.left > 0 {
-		n, err := splice(from.out, e.peer.fd, e.left)
-		if errors.Is(err, unix.EINTR) {
-			continue
-		}
-		if errors.Is(err, unix.EAGAIN) {
-			r.hold(e)
+	r.deliver(e, b)
+}
+
+// deliver sends an end's bytes to its peer. The end keeps what that one does not take.
+func (r *relay) deliver(e *end, b []byte) {
+	for len(b) > 0 {
+		n, errno := transfer(unix.SYS_SENDTO, e.peer.fd, b)
+		if errno == unix.EAGAIN {
+			r.hold(e, b)
 			return
 		}
-		if err != nil {
-			r.hold(e)
-			r.finish(e.session)
+		if errno != 0 {
+			r.finish(e.line)
 			return
 		}
-		e.left -= n
+		b = b[n:]
 	}
 	if e.held != nil {
-		r.keep(*e.held)
 		e.held = nil
 		r.listen(e)
 		r.listen(e.peer)
 	}
 }
 
-// hold leaves the loop's pipe to an end.
-func (r *relay) hold(e *end) {
-	if e.held != nil {
-		return
+// hold leaves bytes with their end. They are in the relay's buffer, unless the end held them before.
+func (r *relay) hold(e *end, b []byte) {
+	if e.held == nil {
+		b = slices.Clone(b)
 	}
-	held := r.pipe
-	e.held = &held
-	r.pipe = none
-	if n := len(r.spare); n > 0 {
-		r.pipe, r.spare = r.spare[n-1], r.spare[:n-1]
-	}
+	e.held = b
 	r.listen(e)
 	r.listen(e.peer)
-}
-
-// keep takes an empty pipe back.
-func (r *relay) keep(p pipe) {
-	if len(r.spare) == spares {
-		p.close()
-		return
-	}
-	r.spare = append(r.spare, p)
 }
 
 // listen asks for the events that an end waits for now.
@@ -405,10 +358,10 @@ func (r *relay) listen(e *end) {
 	if !e.last && e.held == nil {
 		want |= unix.EPOLLIN
 	}
-	if e.peer.held != nil {
+	if e.peer.blocked() {
 		want |= unix.EPOLLOUT
 	}
-	if want == e.interest || e.session.over {
+	if want == e.interest || e.line.over {
 		return
 	}
 	e.interest = want
@@ -417,46 +370,47 @@ func (r *relay) listen(e *end) {
 }
 
 // cut ends a session in favour of the server's past and against its future.
-func (r *relay) cut(s *session) {
-	if s.server == nil {
-		s.over = true // add will see it
+func (r *relay) cut(l *line) {
+	if l.server == nil {
+		l.over = true // add will see it
 		return
 	}
 	for range lastWords {
-		if s.over || s.server.held != nil || s.server.last {
-			break
-		}
-		before := s.activity.Load()
-		r.move(s.server)
-		if s.activity.Load() == before {
+		if l.over || l.server.held != nil || l.server.last || !r.move(l.server) {
 			break
 		}
 	}
-	r.abort(s)
+	r.abort(l)
 }
 
 // abort has the kernel drop what it has not sent to the server yet: with a limit of 0 it resets the connection.
-func (r *relay) abort(s *session) {
-	if !s.over {
-		_ = unix.SetsockoptLinger(s.server.fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
-		r.finish(s)
+func (r *relay) abort(l *line) {
+	if !l.over {
+		_ = unix.SetsockoptLinger(l.server.fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
+		r.finish(l)
 	}
 }
 
-func (r *relay) finish(s *session) {
-	if s.over {
+func (r *relay) finish(l *line) {
+	if l.over {
 		return
 	}
-	s.over = true
-	for _, e := range []*end{s.client, s.server} {
+	l.over = true
+	if !l.server.last {
+		l.sayFarewell()
+	}
+	for _, e := range []*end{l.client, l.server} {
 		if e.fd < len(r.ends) && r.ends[e.fd] == e {
 			r.ends[e.fd] = nil
 		}
 		_ = unix.Close(e.fd)
-		if e.held != nil {
-			e.held.close()
-			e.held = nil
-		}
 	}
-	s.listener.ended(s)
+	l.session.listener.ended(l.session)
+}
+
+// sayFarewell sends the gate's farewell, unless the client has not taken all of the server's bytes.
+func (l *line) sayFarewell() {
+	if last := l.session.gate.farewell(); len(last) > 0 && l.server.held == nil {
+		transfer(unix.SYS_SENDTO, l.client.fd, last)
+	}
 }

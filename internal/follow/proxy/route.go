@@ -21,6 +21,7 @@ const (
 
 // route is where a port leads to, as a document has it.
 type route struct {
+	product string
 	epoch   uint64
 	writer  string   // host:port, empty while no server takes writes
 	servers []server // where new connections go; none: why says the reason
@@ -41,7 +42,7 @@ func routeOf(d *publish.Document, product string, for_ purpose, unclear error) r
 		return route{why: unclear.Error()}
 	}
 	p := d.Products[product]
-	r := route{epoch: p.Epoch}
+	r := route{product: product, epoch: p.Epoch}
 	if p.Writer != nil {
 		r.writer = serverOf(*p.Writer).addr
 	}
@@ -78,6 +79,15 @@ func (r route) same(other route) bool {
 
 func (r route) leadsTo(addr string) bool {
 	return slices.ContainsFunc(r.servers, func(s server) bool { return s.addr == addr })
+}
+
+// withoutWriter is the route during a hold.
+func (r route) withoutWriter() route {
+	if r.leadsTo(r.writer) {
+		r.servers = slices.DeleteFunc(slices.Clone(r.servers), func(s server) bool { return s.addr == r.writer })
+		r.why = fmt.Sprintf("product %s is in a switchover", r.product)
+	}
+	return r
 }
 
 // fate is what becomes of a connection when the route changes.

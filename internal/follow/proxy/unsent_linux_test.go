@@ -13,6 +13,10 @@ import (
 )
 
 func TestNothingUnsentReachesTheOldMaster(t *testing.T) {
+	atPortAndSocket(t, nothingUnsentReachesTheOldMaster)
+}
+
+func nothingUnsentReachesTheOldMaster(t *testing.T, address func(*testing.T) string) {
 	db1, db2 := newBackend(t, "db1"), newBackend(t, "db2").start()
 	frozen, cut := make(chan struct{}), make(chan struct{})
 	received, late := make(chan int64, 1), make(chan int64, 1)
@@ -24,12 +28,12 @@ func TestNothingUnsentReachesTheOldMaster(t *testing.T) {
 		late <- n
 	}
 	db1.start()
-	p, cfg := newProxy(t, time.Minute)
+	p, cfg := newProxyAt(t, address, time.Minute)
 	follow(t, p, document(1, db1))
 	c := connect(t, cfg.Writer)
 	c.greeted()
 	require.NoError(t, c.SetWriteDeadline(time.Now().Add(500*time.Millisecond)))
-	_, err := io.Copy(c.TCPConn, io.LimitReader(rand.Reader, 1<<30))
+	_, err := io.Copy(c.Conn, io.LimitReader(rand.Reader, 1<<30))
 	require.Error(t, err, "a server that does not read stops the client")
 	close(frozen)
 	there := <-received

@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net"
+	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -124,9 +126,29 @@ func freeAddress(t *testing.T) string {
 	return l.Addr().String()
 }
 
+// socketPath is short: the path of a socket has 103 bytes at most, and t.TempDir may be longer.
+func socketPath(t *testing.T) string {
+	dir, err := os.MkdirTemp("", "proxy")
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
+	return filepath.Join(dir, "run", "mysqld.sock")
+}
+
+// network is that of a port or a socket.
+func network(addr string) string {
+	if filepath.IsAbs(addr) {
+		return "unix"
+	}
+	return "tcp"
+}
+
 // newProxy listens for the writer and the readers.
 func newProxy(t *testing.T, wait time.Duration) (*proxy.Proxy, proxy.Config) {
-	cfg := proxy.Config{Writer: freeAddress(t), Readers: freeAddress(t), Zone: "a", Wait: wait}
+	return newProxyAt(t, freeAddress, wait)
+}
+
+func newProxyAt(t *testing.T, address func(*testing.T) string, wait time.Duration) (*proxy.Proxy, proxy.Config) {
+	cfg := proxy.Config{Writer: address(t), Readers: address(t), Zone: "a", Wait: wait}
 	level := hclog.Off
 	if testing.Verbose() {
 		level = hclog.Debug
@@ -147,16 +169,18 @@ func follow(t *testing.T, p *proxy.Proxy, d *publish.Document) {
 // client is a connection through the proxy.
 type client struct {
 	t *testing.T
-	*net.TCPConn
+	net.Conn
 }
+
+func (c client) CloseWrite() error { return c.Conn.(interface{ CloseWrite() error }).CloseWrite() }
 
 func connect(t *testing.T, addr string) client {
 	t.Helper()
-	c, err := (&net.Dialer{}).DialContext(context.Background(), "tcp", addr)
+	c, err := (&net.Dialer{}).DialContext(context.Background(), network(addr), addr)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	require.NoError(t, c.SetDeadline(time.Now().Add(20*time.Second)))
-	return client{t, c.(*net.TCPConn)}
+	return client{t, c}
 }
 
 // greeted returns the name of the server that greets.

@@ -25,6 +25,7 @@ var arrows = map[string][]string{
 	"host/owned":     {},
 	"host/endpoints": {"host/textfile"},
 	"host/systemd":   {},
+	"host/socket":    {},
 	"mysql/sqltext":  {},
 	"host/process":   {},
 	"follow": {"publish", "object", "host/endpoints", "host/textfile", "host/process", "host/config", "follow/source", "follow/wire",
@@ -42,8 +43,8 @@ var arrows = map[string][]string{
 	"backup/wire":      {"topology"},
 	"follow/source":    {"publish", "object", "follow/wire"},
 	"follow/wire":      {},
-	"follow/answer":    {"publish"},
-	"follow/proxy":     {"publish"},
+	"follow/answer":    {"publish", "host/socket"},
+	"follow/proxy":     {"publish", "host/socket"},
 	// What a follower keeps up to date beside files: each knows one program.
 	"follow/consul":   {"publish", "host/config", "host/textfile", "follow/record"},
 	"follow/proxysql": {"publish", "host/config"},

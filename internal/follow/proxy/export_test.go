@@ -1,0 +1,53 @@
+package proxy
+
+// Position is where a session is in its work.
+type Position = position
+
+// The positions.
+const (
+	Unknown       = unknown
+	BetweenWork   = betweenWork
+	InTransaction = inTransaction
+)
+
+// Positions returns that of each open session.
+func (p *Proxy) Positions() (all []Position) {
+	p.eachSession(func(s *session) {
+		s.gate.mu.Lock()
+		defer s.gate.mu.Unlock()
+		all = append(all, s.gate.dialog.position())
+	})
+	return all
+}
+
+// Pool makes the open sessions as old as those of a pool.
+func (p *Proxy) Pool() { p.eachSession(func(s *session) { s.began = s.began.Add(-requestAge) }) }
+
+// Waiting counts the sessions with bytes behind a shut gate.
+func (p *Proxy) Waiting() (n int) {
+	p.eachSession(func(s *session) {
+		s.gate.mu.Lock()
+		defer s.gate.mu.Unlock()
+		if s.gate.waiting {
+			n++
+		}
+	})
+	return n
+}
+
+// Holds says whether a hold has begun.
+func (p *Proxy) Holds() bool {
+	p.listeners[0].mu.Lock()
+	defer p.listeners[0].mu.Unlock()
+	return p.listeners[0].holds > 0
+}
+
+func (p *Proxy) eachSession(do func(*session)) {
+	for _, d := range p.listeners {
+		d.mu.Lock()
+		for s := range d.sessions {
+			do(s)
+		}
+		d.mu.Unlock()
+	}
+}

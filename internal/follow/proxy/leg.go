@@ -1,0 +1,121 @@
+package proxy
+
+import (
+	"bytes"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net"
+	"time"
+)
+
+// protection is what a pump does for a client that trusts its transport. MySQL's clients take a Unix socket for a secure one, and send the
+// password in clear when caching_sha2_password asks for it. A server accepts that by TLS only, and the network must not see it.
+type protection int
+
+const (
+	asItIs     protection = iota // the client knows that it is on a network
+	encrypted                    // the way from the proxy to the server is TLS
+	noPassword                   // the server has no TLS: the session ends before the client is asked for its password
+)
+
+const (
+	// loginTimeout is how long a client and the TLS handshake may take to begin a login: MySQL's default of connect_timeout.
+	loginTimeout = 10 * time.Second
+	// sslRequest is the length of the packet that asks for TLS. A login begins with the same bytes.
+	sslRequest = 32
+	// longestLogin bounds a client's first packet. The server takes 64 kB of connection attributes.
+	longestLogin = 128 << 10
+)
+
+// legTLS checks no certificate, as ssl-mode=REQUIRED does: most servers have one that they signed themselves. A client that wants a check
+// asks for TLS itself.
+var legTLS = &tls.Config{InsecureSkipVerify: true, ClientSessionCache: tls.NewLRUClientSessionCache(0)}
+
+// protectionFor is for a client of a Unix socket whose server has sent this greeting.
+func protectionFor(greeting []byte) protection {
+	const toFlags = 4 + 8 + 1 // from the version's text: the connection's ID, a part of the nonce, a filler
+	_, behindVersion, _ := bytes.Cut(greeting[packetHead:], []byte{0})
+	if can, _ := uint16At(behindVersion, toFlags); can&clientSSL != 0 && lengthOf(greeting) == len(greeting)-packetHead {
+		return encrypted
+	}
+	return noPassword
+}
+
+// leg is a pump's connection to the server. If the pump has asked for TLS, the server has counted one packet more than the client, so
+// the numbers of the login's packets are changed on the way.
+type leg struct {
+	net.Conn
+	up, down renumbering
+}
+
+// encrypt takes the client's first packet and passes it on within TLS, unless it asks for TLS itself.
+func (l *leg) encrypt(client io.Reader, g *gate) error {
+	first := make([]byte, packetHead)
+	if _, err := io.ReadFull(client, first); err != nil {
+		return err
+	}
+	length := lengthOf(first)
+	if length < sslRequest || length > longestLogin {
+		return errors.New("the client's first packet is no login")
+	}
+	first = append(first, make([]byte, length)...)
+	login := first[packetHead:]
+	if _, err := io.ReadFull(client, login); err != nil {
+		return err
+	}
+	g.fromClient(first, time.Now()) // no gate shuts during a login
+	if can := binary.LittleEndian.Uint32(login); can&clientSSL == 0 {
+		binary.LittleEndian.PutUint32(login, can|clientSSL)
+		if _, err := l.Conn.Write(packetOf(1, login[:sslRequest])); err != nil {
+			return err
+		}
+		l.Conn, l.up, l.down = tls.Client(l.Conn, legTLS), renumbering{by: 1}, renumbering{by: -1}
+	}
+	_, err := l.Write(first)
+	return err
+}
+
+func (l *leg) Read(b []byte) (int, error) {
+	n, err := l.Conn.Read(b)
+	l.down.apply(b[:n])
+	return n, err
+}
+
+// Write changes b.
+func (l *leg) Write(b []byte) (int, error) {
+	l.up.apply(b)
+	return l.Conn.Write(b)
+}
+
+func (l *leg) closeWrite() {
+	if half, can := l.Conn.(interface{ CloseWrite() error }); can {
+		_ = half.CloseWrite() // if it fails, so does the read
+	}
+}
+
+// renumbering changes the packets' numbers in one direction until the login is over. The client's first command has the number 0, and
+// the server's last word is OK or an error.
+type renumbering struct {
+	by   int // 1 for the client's packets, -1 for the server's, 0 when the login is over
+	head [packetHead]byte
+	at   int // in the packet, with its head
+}
+
+func (r *renumbering) apply(b []byte) {
+	for i := 0; i < len(b) && r.by != 0; i++ {
+		if r.at < packetHead {
+			r.head[r.at] = b[i]
+		}
+		switch {
+		case r.at == packetHead-1 && b[i] == 0, r.at == packetHead && r.by < 0 && (b[i] == okPacket || b[i] == errorPacket):
+			r.by = 0
+		case r.at == packetHead-1:
+			b[i] += byte(r.by)
+		}
+		if r.at++; r.at >= packetHead && r.at == packetHead+lengthOf(r.head[:]) {
+			r.at = 0
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package proxy_test
+
+import (
+	"crypto/tls"
+	"database/sql"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/follow/proxy"
+	"github.com/failoverd/failoverd/internal/publish"
+	"github.com/failoverd/failoverd/testenv"
+)
+
+func TestWithARealServer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs a real MySQL server")
+	}
+	t.Parallel()
+	chain, err := testenv.NewChain(t.Context(), testenv.Options{Relaxed: true,
+		Servers: []testenv.ServerSpec{{Name: "db1", Seat: testenv.Master}}})
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
+	server, app := chain.Servers[0], testenv.Accounts.App
+	require.NoError(t, server.Exec(t.Context(), "CREATE TABLE shop.t (id INT PRIMARY KEY)"))
+	proxyAt := func(t *testing.T, address func(*testing.T) string) (*proxy.Proxy, string) {
+		p, cfg := newProxyAt(t, address, time.Minute)
+		follow(t, p, &publish.Document{Products: map[string]publish.Product{
+			"shop": {Epoch: 1, Writer: &publish.Server{Host: server.Host, Port: server.Port}}}})
+		return p, cfg.Writer
+	}
+	open := func(t *testing.T, addr string, change func(*mysql.Config)) (*sql.Conn, error) {
+		config := mysql.NewConfig()
+		config.User, config.Passwd, config.DBName, config.MultiStatements = app.User, app.Password, testenv.Database, true
+		config.Net, config.Addr = network(addr), addr
+		change(config)
+		connector, err := mysql.NewConnector(config)
+		require.NoError(t, err)
+		db := sql.OpenDB(connector)
+		t.Cleanup(func() { _ = db.Close() })
+		return db.Conn(t.Context())
+	}
+
+	// A new master has never seen the application's accounts.
+	t.Run("a socket logs in with a cold authentication cache", func(t *testing.T) {
+		_, socket := proxyAt(t, socketPath)
+		cold := func() { require.NoError(t, server.Exec(t.Context(), "FLUSH LOCAL PRIVILEGES")) }
+		for name, change := range map[string]func(*mysql.Config){
+			"plain":      func(*mysql.Config) {},
+			"compressed": func(c *mysql.Config) { require.NoError(t, c.Apply(mysql.EnableCompression(true))) },
+			"TLS":        func(c *mysql.Config) { c.TLS = &tls.Config{InsecureSkipVerify: true} },
+		} {
+			cold()
+			for range 2 {
+				c, err := open(t, socket, change)
+				require.NoError(t, err, name)
+				var cipher string
+				require.NoError(t, c.QueryRowContext(t.Context(), "SHOW STATUS LIKE 'Ssl_cipher'").Scan(new(string), &cipher))
+				assert.NotEmpty(t, cipher, "the password is not on the network in clear")
+				require.NoError(t, c.Close())
+			}
+		}
+		_, err := open(t, socket, func(c *mysql.Config) { c.Passwd = "wrong" })
+		require.ErrorContains(t, err, "Access denied")
+		cold()
+		out, err := exec.CommandContext(t.Context(), filepath.Join(server.Install().BaseDir, "bin", "mysql"), "--no-defaults", "--host=localhost",
+			"--socket="+socket, "--user="+app.User, "--password="+app.Password, "--execute=SELECT 6 * 7").CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		assert.Contains(t, string(out), "42")
+	})
+
+	mysql.RegisterReaderHandler("rows", func() io.Reader { return strings.NewReader("7\n8\n") })
+	for name, address := range map[string]func(*testing.T) string{"port": freeAddress, "socket": socketPath} {
+		t.Run("the ends of transactions are seen at a "+name, func(t *testing.T) {
+			p, addr := proxyAt(t, address)
+			c, err := open(t, addr, func(*mysql.Config) {})
+			require.NoError(t, err)
+			defer c.Close()
+			for _, step := range []struct {
+				statement string
+				args      []any
+				then      proxy.Position
+			}{
+				{"SELECT '', NULL UNION SELECT 'a', 1", nil, proxy.BetweenWork},
+				{"SELECT 1; BEGIN; SELECT 2", nil, proxy.InTransaction},
+				{"INSERT INTO t VALUES (?)", []any{1}, proxy.InTransaction},
+				{"SELECT id, ? FROM t", []any{"a"}, proxy.InTransaction},
+				{"INSERT INTO t VALUES (1) /* fails */", nil, proxy.InTransaction},
+				{"LOAD DATA LOCAL INFILE 'Reader::rows' INTO TABLE t", nil, proxy.InTransaction},
+				{"ROLLBACK", nil, proxy.BetweenWork},
+				{"SELECT '" + strings.Repeat("x", 1<<24) + "' AS x", nil, proxy.BetweenWork},
+				{"SET autocommit = 0", nil, proxy.BetweenWork},
+				{"INSERT INTO t VALUES (1), (1) /* fails */", nil, proxy.Unknown},
+				{"SELECT * FROM t", nil, proxy.InTransaction},
+				{"COMMIT", nil, proxy.BetweenWork},
+			} {
+				_, err := c.ExecContext(t.Context(), step.statement, step.args...)
+				require.Equal(t, strings.Contains(step.statement, "fails"), err != nil, "%.60s: %v", step.statement, err)
+				require.Equal(t, []proxy.Position{step.then}, p.Positions(), "%.60s", step.statement)
+			}
+		})
+	}
+}
