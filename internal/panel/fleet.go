@@ -11,7 +11,11 @@ import (
 type tile struct {
 	ID, Name, Mode string
 	judgement
+	Rank  int
 	Chain drawing
+	// Wide gives the product a row of its own, and only then has it Answers.
+	Answers *answers
+	Wide    bool
 }
 
 // tally counts the products.
@@ -24,6 +28,21 @@ type tally struct {
 	Brake string
 	// Watchers says how many of them answer, empty while nothing is known. When some do not, they count as one that needs a person.
 	Watchers string
+	// Summed counts the products that have a summary. Writable of them take writes, and FailedOver failed over lately.
+	Summed, Writable, FailedOver int
+}
+
+func (t *tally) sum(p product) {
+	if p.Summary == nil {
+		return
+	}
+	t.Summed++
+	if p.writable() {
+		t.Writable++
+	}
+	if p.failedOver() {
+		t.FailedOver++
+	}
 }
 
 type levelCount struct {
@@ -46,6 +65,7 @@ func fleetParts(v *visit) []part {
 			if p.matches(query) {
 				t.Found++
 			}
+			t.sum(p)
 		}
 		t.Counts[needsYou].N = v.problems().Needs
 		if answering := v.now.Answering(); answering.Voters() > 0 {
@@ -57,7 +77,12 @@ func fleetParts(v *visit) []part {
 	for _, p := range shown {
 		id := idOf("p", p.Name)
 		parts = append(parts, part{id: id, template: "tile", view: func() any {
-			return tile{ID: id, Name: p.Name, Mode: modeOf(p.Product), judgement: p.judgement, Chain: draw(p.Servers, v.now.zones)}
+			t := tile{ID: id, Name: p.Name, Mode: modeOf(p.Product), judgement: p.judgement, Rank: p.rank(),
+				Chain: draw(p.Servers, v.now.zones)}
+			if p.Level == needsYou || p.failedOver() || p.Level == acting && !p.writable() {
+				t.Wide, t.Answers = true, answersOf(p.Summary, v.now.at)
+			}
+			return t
 		}})
 	}
 	return append(parts, pagerPart(v, pager))

@@ -71,7 +71,8 @@ func TestManyProductsTakeNoMoreTimeEach(t *testing.T) {
 func TestASilentWatcherNeedsAPerson(t *testing.T) {
 	w := newWorld(t, "shop")
 	w.backend.Members[2].LastContactMs = 18_000
-	assert.Contains(t, words(w.page("/")), "1 needs you 1 healthy 2 of 3 watchers answer.")
+	assert.Contains(t, words(w.page("/")), "1 needs you 1 healthy")
+	assert.Contains(t, words(w.page("/")), "2 of 3 watchers answer.")
 	assert.Contains(t, words(w.page("/history")), "2 of 3 watchers answer : w3 does not answer")
 	assert.Contains(t, words(w.page("/watchers")), "w1 leads 10.0.0.11:7481 w2 follows 10.0.0.12:7481 w3 does not answer")
 }

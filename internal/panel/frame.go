@@ -95,7 +95,10 @@ type problems struct {
 	Brake    bool
 }
 
-type problem struct{ Name, Title string }
+type problem struct {
+	Name, Title string
+	FailedOver  bool
+}
 
 const problemsNamed = 3
 
@@ -106,7 +109,7 @@ func (v *visit) problems() problems {
 			break // the worst are first
 		}
 		if out.Needs++; out.Needs <= problemsNamed {
-			out.Products = append(out.Products, problem{p.Name, p.Title})
+			out.Products = append(out.Products, problem{p.Name, p.Title, p.failedOver()})
 		}
 	}
 	out.More = out.Needs - len(out.Products)

@@ -46,14 +46,29 @@ type product struct {
 	judgement
 }
 
-// worstFirst are all products, by level and then by name.
+// worstFirst are all products, by rank and then by name.
 func worstFirst(s api.Status) []product {
 	out := make([]product, 0, len(s.Products))
 	for _, p := range s.Products {
 		out = append(out, product{p, judge(p, s.Brake)})
 	}
-	slices.SortStableFunc(out, func(a, b product) int { return cmp.Compare(a.Level, b.Level) })
+	slices.SortStableFunc(out, func(a, b product) int { return cmp.Compare(a.rank(), b.rank()) })
 	return out
+}
+
+// rank is the place of a product on the page of all, a number below 100. Those that need a person come first, then those that
+// failed over, then the other levels. Within each the summary's urgency counts.
+func (p product) rank() int {
+	group, urgency := int(p.Level)+1, 0
+	if p.Level == needsYou {
+		group = 0
+	} else if p.failedOver() {
+		group = 1
+	}
+	if p.Summary != nil {
+		urgency = min(p.Summary.Urgency(), 9)
+	}
+	return 10*group + 9 - urgency
 }
 
 // First is the first sentence of what happened, and Rest the others.
@@ -108,6 +123,16 @@ func judge(p api.Product, brake api.Brake) judgement {
 	}
 	if len(p.Also) > 0 || p.WritesStalled {
 		j.Level = needsYou
+	}
+	if s := p.Summary; s != nil && j.Level >= atRisk && j.Level != unknown { // the level never contradicts the answers beside it
+		switch {
+		case s.Writes.Answer == topology.No:
+			j.Level, j.Title = needsYou, "writes do not work"
+		case s.Lost.Answer == topology.Yes && s.Do.Needed:
+			j.Level, j.Title = needsYou, "writes were lost"
+		case s.Writes.Answer != topology.Yes && j.Level == healthy:
+			j.Level, j.Title = unknown, "writes are not confirmed"
+		}
 	}
 	return j
 }

@@ -18,6 +18,8 @@ import (
 type verdictView struct {
 	Name, Mode string
 	judgement
+	// Answers is nil from a watcher of an earlier release.
+	Answers *answers
 	// Also are further sentences that a person should read.
 	Also []advice
 	// Pause is nil unless it holds.
@@ -65,7 +67,7 @@ func productParts(v *visit) []part {
 		return nil
 	}
 	parts := []part{
-		{id: "verdict", template: "verdict", audience: p.Name, view: func() any { return verdictOf(p) }},
+		{id: "verdict", template: "verdict", audience: p.Name, view: func() any { return verdictOf(p, v.now.at) }},
 		{id: "plan", template: "plan", audience: p.Name, view: func() any { return planOf(p.Open, p.Waiting, p.Underway) }},
 		{id: "chain", template: "chain", audience: p.Name, view: func() any { return chainOf(p.Product, v.now.zones) }},
 		{id: "why", template: "why", audience: p.Name, view: func() any { return whyOf(p) }},
@@ -74,8 +76,9 @@ func productParts(v *visit) []part {
 	return parts
 }
 
-func verdictOf(p product) verdictView {
-	out := verdictView{Name: p.Name, Mode: modeOf(p.Product), judgement: p.judgement, Pause: p.Pause, Scheduled: p.Scheduled}
+func verdictOf(p product, now time.Time) verdictView {
+	out := verdictView{Name: p.Name, Mode: modeOf(p.Product), judgement: p.judgement, Pause: p.Pause, Scheduled: p.Scheduled,
+		Answers: answersOf(p.Summary, now)}
 	for _, also := range p.Product.Also {
 		out.Also = append(out.Also, advice{also.Why, also.Advice(p.Name)})
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"text/template"
@@ -13,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 )
 
 // recovery is one plan from its cause to its end, with what came after it.
@@ -24,7 +26,12 @@ type recovery struct {
 	Steps   []recoveryStep
 	// Outage is about how long nobody could write, in milliseconds, 0 when that is not known.
 	Outage int64
+	// Later is what followed it, until the page was Loaded.
 	Later  []historyRow
+	Loaded time.Time
+	// Summary is set once the plan has ended, and Answers is how the page prints it.
+	Summary summary.Summary
+	Answers *answers
 }
 
 // recoveryStep is a step that is over.
@@ -50,13 +57,33 @@ func (v *visit) openPlan() (product, bool) {
 	return product{}, false
 }
 
-// recoveryParts are there while the plan runs. The page is loaded again when they are gone.
+// presentParts keep the answers about the present up to date on the page of a plan that has ended, for as long as its product's
+// summary tells of it.
+func presentParts(v *visit) (parts []part) {
+	id, _ := strconv.ParseUint(v.PathValue("plan"), 10, 64) // no plan has the number 0
+	for _, p := range v.sees() {
+		if id == 0 || p.Summary == nil || !slices.ContainsFunc(p.Summary.Happened, func(h summary.Happening) bool { return h.Plan == id }) {
+			continue
+		}
+		for _, a := range answersOfPlan(*p.Summary).Rest {
+			if a.ID != "" {
+				parts = append(parts, part{id: a.ID, template: "answer", audience: p.Name, view: func() any { return a }})
+			}
+		}
+	}
+	return parts
+}
+
+// recoveryParts are other ones once the plan has ended. The page is then loaded again.
 func recoveryParts(v *visit) []part {
 	p, runs := v.openPlan()
 	if !runs {
-		return nil
+		return presentParts(v)
 	}
-	return []part{{id: "plan", template: "plan", audience: p.Name, view: func() any { return planOf(p.Open, p.Waiting, p.Underway) }}}
+	return []part{
+		{id: "answers", template: "answers-now", audience: p.Name, view: func() any { return verdictOf(p, v.now.at) }},
+		{id: "plan", template: "plan", audience: p.Name, view: func() any { return planOf(p.Open, p.Waiting, p.Underway) }},
+	}
 }
 
 func recoveryView(v *visit) (any, error) {
@@ -74,11 +101,29 @@ func recoveryView(v *visit) (any, error) {
 	}
 	for i, e := range entries {
 		if e.Plan == id && v.person.Sees(e.Product) {
-			return recoveryOf(e, entries[i+1:]), nil
+			out := recoveryOf(e, entries[i+1:])
+			out.Summary = v.summaryOf(&entries[i], entries)
+			out.Answers, out.Loaded = answersOfPlan(out.Summary), v.Now()
+			return out, nil
 		}
 	}
 	return nil, api.Errorf(api.NotFound, "Plan %d is not in the history, or you may not see it.", id).
 		WithHelp("The history keeps the latest entries of all products.")
+}
+
+// summaryOf returns the summary of the plan e, which points into entries.
+func (v *visit) summaryOf(e *journal.Entry, entries []journal.Entry) summary.Summary {
+	var past []*journal.Entry
+	for i := range entries {
+		if entries[i].Product == e.Product {
+			past = append(past, &entries[i])
+		}
+	}
+	var present *api.Summary
+	if p, known := v.now.product(e.Product); known && v.now.lost == "" {
+		present = p.Summary
+	}
+	return summary.OfPlan(e, past, present)
 }
 
 func recoveryOf(e journal.Entry, later []journal.Entry) recovery {

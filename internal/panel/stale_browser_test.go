@@ -1,6 +1,7 @@
 package panel
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -200,4 +201,20 @@ func TestOnlyAPageThatUpdatesItselfSaysLive(t *testing.T) {
 		assert.NotContains(t, page, "Live", path)
 		assert.Contains(t, words(page), "Attention: shop (server missing)", path)
 	}
+}
+
+func TestAPanelOnOnesOwnMachineSaysThatItHasEnded(t *testing.T) {
+	t.Parallel()
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	link, wait, err := login.Here(ctx, "127.0.0.1:0", journal.Session{Name: "ada", Role: journal.Admin}, login.Forever,
+		New(Config{Client: newWorld(t, "shop").client}))
+	require.NoError(t, err)
+	b := browser.Open(t, link)
+	b.Click("button")
+	b.Holds(looksLive)
+	interrupt()
+	require.NoError(t, wait())
+	b.Holds(looksStale)
+	b.Sees("Try another watcher: w1, w2.")
 }

@@ -28,6 +28,8 @@ type world struct {
 	panel   *httptest.Server
 	person  login.Person
 	client  *api.Client
+	// ahead is how far the clock of the panel is from the real one.
+	ahead time.Duration
 	// pages are the panel without anybody logged in.
 	pages http.Handler
 }
@@ -41,7 +43,7 @@ func newWorld(t *testing.T, products ...string) *world {
 		b.AddShop(name)
 	}
 	w := worldOf(t, apitest.NewHandler(b, apitest.Options{Now: b.Now}))
-	w.backend = b
+	w.backend, w.ahead = b, time.Until(b.Now())
 	return w
 }
 
@@ -52,7 +54,7 @@ func worldOf(t *testing.T, watcher http.Handler) *world {
 	client, err := api.NewClient([]string{w.watcher.URL}, nil)
 	require.NoError(t, err)
 	client.RetryFor = 300 * time.Millisecond
-	w.client, w.pages = client, New(Config{Client: client, ServedBy: "w1"})
+	w.client, w.pages = client, New(Config{Client: client, ServedBy: "w1", Now: func() time.Time { return time.Now().Add(w.ahead) }})
 	w.panel = httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		w.pages.ServeHTTP(rw, r.WithContext(login.With(r.Context(), w.person)))
 	}))

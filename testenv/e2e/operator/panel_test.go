@@ -16,6 +16,7 @@ import (
 
 // A person switches over in the panel that a watcher serves, there with the mouse and back with
 // the keyboard, while web servers write. Then the master dies, and an open page shows who took over.
+// At last the page's own watcher dies.
 func TestSwitchoversInTheBrowserLoseNothing(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{})
 	ctx := t.Context()
@@ -56,6 +57,8 @@ func TestSwitchoversInTheBrowserLoseNothing(t *testing.T) {
 	s.Master(ctx).Kill()
 	b.Sees("1 needs you") // the old master is not back
 	b.Holds(`!document.querySelector('.tile .master').innerHTML.includes('class="mark"')`)
+	b.Sees("took over.")
+	b.Sees("Writes work Yes.")
 	e2e.AwaitWrites(t, s, 4)
 	assert.Empty(t, b.Complaints())
 
@@ -73,4 +76,15 @@ func TestSwitchoversInTheBrowserLoseNothing(t *testing.T) {
 	for i, why := range []string{"by mouse", "by keyboard"} {
 		assert.Equal(t, []string{"Ada", "panel", why}, []string{entries[i].Actor, entries[i].Via, entries[i].Why})
 	}
+
+	var others []string
+	for _, w := range s.Watchers {
+		if strings.HasPrefix(out, w.API+"/") {
+			w.Kill()
+		} else {
+			others = append(others, w.Name)
+		}
+	}
+	b.Sees("Not live. This page has lost its watcher")
+	b.Sees("Try another watcher: " + strings.Join(others, ", ") + ".")
 }
