@@ -183,6 +183,18 @@ func TestTabsInTheBackgroundLeaveConnectionsForOthers(t *testing.T) {
 	s.Holds(looksLive)
 }
 
+func TestAPageComesBackWhenItsWatcherKnowsTheSessionAgain(t *testing.T) {
+	t.Parallel()
+	s := openSite(t, newWorld(t, "shop"))
+	s.visit("/products/shop")
+	s.Holds(looksLive)
+	s.loggedOut.Store(true) // as a watcher that has started, and has not read its journal yet
+	s.server.CloseClientConnections()
+	s.Sees("You need a link to log in.")
+	s.loggedOut.Store(false)
+	s.Holds(looksLive + ` && location.pathname === '/products/shop'`)
+}
+
 func TestOnlyAPageThatUpdatesItselfSaysLive(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
