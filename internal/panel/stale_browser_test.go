@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -141,6 +143,33 @@ func TestAPageSaysThatItsWatcherHasNoNews(t *testing.T) {
 	thaw()
 	s.Holds(looksLive)
 }
+
+func TestAStreamOfOldContentIsNotLive(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "shop")
+	var late atomic.Bool
+	pages := w.pages
+	w.pages = http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+		if late.Load() && strings.HasPrefix(r.URL.Path, "/live/") {
+			rw = agingWriter{rw}
+		}
+		pages.ServeHTTP(rw, r)
+	})
+	s := openSite(t, w)
+	late.Store(true)
+	s.visit("/products/shop")
+	s.Sees("Not live. The leader does not answer this page's watcher. It shows how things were 1 min 30 s ago.")
+	s.Holds(looksStale)
+}
+
+// agingWriter makes each beat say that the content is 90 s old.
+type agingWriter struct{ http.ResponseWriter }
+
+func (w agingWriter) Write(b []byte) (int, error) {
+	return w.ResponseWriter.Write(regexp.MustCompile(`"ageMs":\d+`).ReplaceAll(b, []byte(`"ageMs":90000`)))
+}
+
+func (w agingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 func TestAPageThatWasAwayIsNotLiveUntilItHasNews(t *testing.T) {
 	t.Parallel()
