@@ -21,8 +21,9 @@ func (c *cli) explainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "explain PRODUCT",
 		Short: "Why the verdict is what it is, and what would be done",
-		Long: `Examines the product's servers now and shows which rule applies and why, what
-each watcher sees, and the plan that the verdict asks for. It changes nothing.`,
+		Long: `Examines the product's servers now. It begins with the four answers of "status", and then
+shows which rule applies and why, what each watcher sees, and the plan that the verdict
+asks for. It changes nothing.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: c.products,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
@@ -43,6 +44,9 @@ each watcher sees, and the plan that the verdict asks for. It changes nothing.`,
 }
 
 func (c *cli) printExplanation(e api.Explanation, all bool) {
+	if e.Summary != nil {
+		c.printAnswers(e.Summary.Lines(c.now()))
+	}
 	c.printf("%s: %s, action %s\n", c.paint(console.Bold, e.Product), c.paint(console.VerdictStyle(e.Verdict), console.Verdict(e.Verdict)),
 		e.Verdict.Action)
 	c.say("  ", e.Verdict.Why)

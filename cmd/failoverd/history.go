@@ -56,12 +56,7 @@ func (c *cli) historyCommand() *cobra.Command {
 }
 
 func (c *cli) printEntry(e journal.Entry) {
-	what := e.What
-	if e.From != "" {
-		what += fmt.Sprintf(" %s → %s", e.From, e.To)
-	} else if e.To != "" {
-		what += " " + e.To
-	}
+	what := e.Title()
 	product := cmp.Or(e.Product, "all products") // the brake's
 	skipped := e.Result == journal.ResultSkipped
 	if skipped {

@@ -25,15 +25,17 @@ func (c *cli) statusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status [PRODUCT...]",
 		Short: "One line per product: master, protection, lag, verdict",
-		Long: `Prints one line per product, and a sentence for each problem.
+		Long: `Begins with four answers: what happened in the last day and when, whether writes work,
+whether anything was lost, and what you must do. Then it prints one line per product, and
+a sentence for each problem.
 
 PROT says whether every acknowledged write is on two servers, as recent probes prove it.
 UP counts the servers that answer. LAG is how many transactions (trx) the slowest of them
 has still to execute. BACKUP is the age of the newest snapshot, where a dump service runs.
 RPO is the age of the recovery point: what a restore would lose if all servers were lost now.
 The verdict is the name of a rule: "failoverd explain PRODUCT" shows why it matches. The
-lines below the table say how long a failover would take now, and whether the ackers sync
-their relay logs.
+lines below the table give the lag in seconds, how long a failover would take now, and
+whether the ackers sync their relay logs.
 
 With many products, --attention shows those that are not healthy. --find shows those that
 have each of the words in their name, verdict, servers, hosts or zones.`,
@@ -92,6 +94,7 @@ func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter,
 	if output != asTable {
 		return c.encode(output, status)
 	}
+	c.printSummaries(status.Products)
 	c.printHead(status)
 	if status.Brake.Holds || status.Brake.Mode != journal.BrakeWatch {
 		c.sayBrake(status.Brake)
@@ -126,6 +129,7 @@ func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter,
 	for _, p := range status.Products {
 		c.sayProduct(p, status.Brake)
 	}
+	c.sayLags(status.Products)
 	c.sayPromises(status.Products)
 	return nil
 }

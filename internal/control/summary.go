@@ -1,9 +1,11 @@
 package control
 
 import (
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -30,7 +32,10 @@ func (s summarizer) of(p api.Product, seen *topology.Assessment) *api.Summary {
 		return nil
 	}
 	situation := summary.Situation{Seen: seen, Verdict: p.Verdict, Also: p.Also, Product: product, Past: s.pasts[p.Name],
-		BackupsBehind: p.Copies != nil && p.Copies.RecoveryPoint().Behind(), SilentWatchers: s.silentWatchers}
+		SilentWatchers: s.silentWatchers}
+	if p.Copies != nil && backupsFail(*p.Copies) {
+		situation.BackupsFailAt = p.Copies.Server
+	}
 	if !p.Underway {
 		situation.Waiting = p.Waiting
 	}
@@ -38,4 +43,10 @@ func (s summarizer) of(p api.Product, seen *topology.Assessment) *api.Summary {
 		situation.Braked = s.state.Braked(promote.Plan{Product: p.Name, Kind: promote.Failover, Rule: p.Verdict.Rule}, s.now) != nil
 	}
 	return new(summary.Of(situation))
+}
+
+// backupsFail reports whether a product's backups need a person.
+func backupsFail(c api.Copies) bool {
+	return c.Away || c.Failing != "" || c.RecoveryPoint().Behind() || c.Drill != nil && !c.Drill.Passed ||
+		slices.ContainsFunc(c.Stores, func(s wire.StoreReport) bool { return s.Error != "" || s.ShipError != "" })
 }

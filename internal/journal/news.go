@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Incident is something that people are told of twice: when it begins, and when it is over.
@@ -38,11 +40,29 @@ type Message struct {
 	Happened string `json:"happened,omitempty"`
 	Does     string `json:"does,omitempty"`
 	Do       string `json:"do,omitempty"`
+	// Writes says whether the product took writes then, and Lost whether it lost any. They are nil in a message about no product, and
+	// in one that an earlier release made.
+	Writes *topology.Claim `json:"writes,omitempty"`
+	Lost   *topology.Claim `json:"lost,omitempty"`
 }
 
-// Lines are the message without its subject.
+// The labels of a message's answers.
+const (
+	AskWrites = "Writes work"
+	AskLost   = "Anything lost"
+	AskDo     = "What to do"
+)
+
+// Lines are the message without its subject: what happened, whether writes work, whether any was lost, what to do, and the rest.
 func (m Message) Lines() []string {
-	return slices.DeleteFunc([]string{m.Happened, m.Does, m.Do}, func(line string) bool { return line == "" })
+	lines := []string{m.Happened}
+	if m.Writes != nil && m.Lost != nil {
+		lines = append(lines, AskWrites+": "+m.Writes.Text, AskLost+": "+m.Lost.Text)
+	}
+	if m.Do != "" {
+		lines = append(lines, AskDo+": "+m.Do)
+	}
+	return slices.DeleteFunc(append(lines, m.Does), func(line string) bool { return line == "" })
 }
 
 // Target is a receiver, and how many of the messages it has, or was not sent for their age.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/notify/incident"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Notice is one message as receivers get it. This is the body of the format json.
@@ -31,6 +32,9 @@ type Notice struct {
 	Happened string `json:"happened,omitempty"`
 	Does     string `json:"does,omitempty"`
 	Do       string `json:"do,omitempty"`
+	// Writes says whether the product took writes then, and Lost whether it lost any. A message about no product has neither.
+	Writes *topology.Claim `json:"writes,omitempty"`
+	Lost   *topology.Claim `json:"lost,omitempty"`
 	// Link leads to the control panel.
 	Link string `json:"link,omitempty"`
 }
@@ -50,6 +54,7 @@ func noticeOf(i journal.Incident, n int, link string) Notice {
 		m, out.Action = *i.Ended, resolve
 	}
 	out.At, out.Subject, out.Happened, out.Does, out.Do = m.At, m.Subject, m.Happened, m.Does, m.Do
+	out.Writes, out.Lost = m.Writes, m.Lost
 	if out.At.Before(out.Began) { // the clocks of two leaders differ
 		out.At = out.Began
 	}
@@ -57,7 +62,7 @@ func noticeOf(i journal.Incident, n int, link string) Notice {
 }
 
 func (n Notice) lines() []string {
-	return journal.Message{Happened: n.Happened, Does: n.Does, Do: n.Do}.Lines()
+	return journal.Message{Happened: n.Happened, Does: n.Does, Do: n.Do, Writes: n.Writes, Lost: n.Lost}.Lines()
 }
 
 // bodies make the body of each format.
@@ -106,12 +111,16 @@ const summaryMost = 1024
 func pagerDuty(n Notice, t Target) any {
 	summary := []rune(n.Subject)
 	source := cmp.Or(n.Product, "failoverd")
+	details := map[string]any{"happened": n.Happened, "does": n.Does, "do": n.Do, "planned": n.Planned}
+	if n.Writes != nil && n.Lost != nil {
+		details["writes"], details["lost"] = n.Writes.Text, n.Lost.Text
+	}
 	out := map[string]any{
 		"routing_key": t.RoutingKey, "event_action": n.Action, "dedup_key": n.Key, "client": "failoverd",
 		"payload": map[string]any{
 			"summary": string(summary[:min(len(summary), summaryMost)]), "source": source, "severity": n.Severity,
 			"timestamp": n.At.UTC().Format(time.RFC3339), "component": "mysql", "class": n.Kind,
-			"custom_details": map[string]any{"happened": n.Happened, "does": n.Does, "do": n.Do, "planned": n.Planned},
+			"custom_details": details,
 		},
 	}
 	if n.Link != "" {

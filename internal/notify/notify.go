@@ -62,6 +62,8 @@ func New(c Config) *Notifier {
 const (
 	// lookEvery is how often the leader looks at all chains.
 	lookEvery = 5 * time.Second
+	// lookAgain is how often it looks at most, while news waits for a look.
+	lookAgain = 200 * time.Millisecond
 	// pace bounds how often the journal is looked at.
 	pace = 50 * time.Millisecond
 )
@@ -76,7 +78,8 @@ func (n *Notifier) Run(ctx context.Context) {
 	var seen atomic.Pointer[incident.Seen]
 	seen.Store(&incident.Seen{})
 	looked := make(chan struct{}, 1)
-	wg.Go(func() { n.look(ctx, &seen, looked) })
+	wanted := make(chan struct{}, 1) // of a look before its time
+	wg.Go(func() { n.look(ctx, &seen, wanted, looked) })
 	for _, t := range n.Targets {
 		wg.Go(func() { n.deliver(ctx, t) })
 	}
@@ -89,10 +92,19 @@ func (n *Notifier) Run(ctx context.Context) {
 				break // the rest is found again
 			}
 		}
+		var again <-chan time.Time
+		if follow.AwaitsLook() {
+			again = time.After(lookAgain)
+			select {
+			case wanted <- struct{}{}:
+			default:
+			}
+		}
 		select {
 		case <-ctx.Done():
 		case <-changed:
 		case <-looked:
+		case <-again:
 		}
 		retry.Sleep(ctx, pace)
 	}
@@ -121,7 +133,7 @@ func (n *Notifier) wanting(kind incident.Kind, product string) (names []string) 
 }
 
 // look keeps what this watcher sees up to date. It may take its time.
-func (n *Notifier) look(ctx context.Context, seen *atomic.Pointer[incident.Seen], looked chan<- struct{}) {
+func (n *Notifier) look(ctx context.Context, seen *atomic.Pointer[incident.Seen], wanted <-chan struct{}, looked chan<- struct{}) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		asked, cancel := context.WithTimeout(ctx, lookEvery)
@@ -134,7 +146,12 @@ func (n *Notifier) look(ctx context.Context, seen *atomic.Pointer[incident.Seen]
 			}
 		}
 		cancel()
-		retry.Sleep(ctx, lookEvery)
+		retry.Sleep(ctx, lookAgain)
+		select {
+		case <-ctx.Done():
+		case <-wanted:
+		case <-time.After(lookEvery - lookAgain):
+		}
 	}
 }
 
@@ -259,7 +276,7 @@ func (n *Notifier) Test(ctx context.Context, names []string) []api.Delivery {
 func seenIn(s api.Status, at time.Time) incident.Seen {
 	out := incident.Seen{At: at, Leader: s.Watcher, Chains: map[string]incident.Chain{}, Silent: map[string]time.Duration{}}
 	for _, p := range s.Products {
-		chain := incident.Chain{Verdict: p.Verdict, Also: p.Also}
+		chain := incident.Chain{Verdict: p.Verdict, Also: p.Also, Summary: p.Summary}
 		if !p.Underway {
 			chain.Waiting = p.Waiting
 		}

@@ -72,19 +72,9 @@ func with(choices []string, one string) []string {
 }
 
 func rowOf(e journal.Entry) historyRow {
-	row := historyRow{At: e.At, Product: e.Product, What: whatOf(e), By: byOf(e), Why: e.Why, Ms: e.Ms, Plan: e.Plan}
+	row := historyRow{At: e.At, Product: e.Product, What: e.Title(), By: byOf(e), Why: e.Why, Ms: e.Ms, Plan: e.Plan}
 	row.Class, row.Result = resultOf(e)
 	return row
-}
-
-func whatOf(e journal.Entry) string {
-	switch {
-	case e.From != "":
-		return e.What + " " + e.From + " → " + e.To
-	case e.To != "":
-		return e.What + " " + e.To
-	}
-	return e.What
 }
 
 func byOf(e journal.Entry) string {
@@ -118,5 +108,5 @@ func resultOf(e journal.Entry) (class, text string) {
 func (v *visit) history() ([]journal.Entry, error) {
 	ctx, cancel := context.WithTimeout(v.Context(), asked)
 	defer cancel()
-	return v.Client.History(ctx, "", journal.HistoryKept)
+	return v.Client.History(ctx, "", 2*journal.HistoryKept) // with those of journal.State.Earlier
 }

@@ -151,7 +151,7 @@ func planTitle(plan promote.Plan) string {
 	if plan.Kind.Promotes() {
 		return string(plan.Kind) + " from " + plan.From + " to " + plan.Target
 	}
-	return strings.TrimSpace(string(plan.Kind) + " " + plan.Target)
+	return strings.TrimSpace(plan.Purpose.Name(plan.Kind) + " " + plan.Target)
 }
 
 // modeOf is what failoverd may do to a product by itself, as a class and a word.

@@ -56,6 +56,9 @@ func TestARecoveryIsFollowedAndKept(t *testing.T) {
 	status, report := w.get(path + "/report.md")
 	assert.Equal(t, http.StatusOK, status)
 	assert.Contains(t, report, "# shop: failover db1 → db2")
+	assert.Regexp(t, `^# .*\n\n- \*\*What happened:\*\* .* UTC \(.* ago\), plan \d+: Master db1 failed, and db2 took over.*\n`+
+		`- \*\*Writes work:\*\* .*\n- \*\*Anything lost:\*\* .*\n- \*\*What to do:\*\* `, report)
+	assert.Contains(t, report, "| db2 gets what other replicas received |")
 	assert.Contains(t, report, "| w1 | refused |")
 
 	w.person.Products = []string{"blog"}

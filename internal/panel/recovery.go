@@ -1,13 +1,9 @@
 package panel
 
 import (
-	"bytes"
-	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
-	"text/template"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -127,7 +123,7 @@ func (v *visit) summaryOf(e *journal.Entry, entries []journal.Entry) summary.Sum
 }
 
 func recoveryOf(e journal.Entry, later []journal.Entry) recovery {
-	out := recovery{Entry: e, Title: whatOf(e), By: byOf(e), Outage: promote.Outage(promote.Kind(e.What), e.Timeline(), e.Seen).Milliseconds()}
+	out := recovery{Entry: e, Title: e.Title(), By: byOf(e), Outage: promote.Outage(promote.Kind(e.What), e.Timeline(), e.Seen).Milliseconds()}
 	out.Class, out.Result = resultOf(e)
 	after := int64(0)
 	for _, note := range e.Timeline() {
@@ -149,76 +145,4 @@ func serverIn(step string) string {
 		return ""
 	}
 	return strings.TrimSuffix(words[1], ",")
-}
-
-// reportText is a post-mortem to go on with, as Markdown.
-var reportText = template.Must(template.New("report").
-	Funcs(template.FuncMap{"took": console.Took, "clock": clock, "cell": markdownCell}).Parse(
-	`# {{.Product}}: {{.Title}}
-
-| | |
-|---|---|
-| ended | {{clock .At}} |
-| result | {{cell .Result}} |
-| by | {{cell .By}} |
-| why | {{cell .Why}} |
-| epoch | {{.Epoch}} |
-{{- if .Outage}}
-| writes stopped for about | {{took .Outage}} |
-{{- end}}
-| took | {{took .Ms}} |
-
-## Timeline
-
-| after | step | took | |
-|--:|---|--:|---|
-{{- range .Steps}}
-| {{took .After}} | {{cell .Step}} | {{took .Ms}} | {{cell .Text}}{{if .Failed}} (left to a later repair){{end}} |
-{{- end}}
-{{if .Seen}}
-## What the watchers saw of {{.From}}
-
-| watcher | | without an answer for | error |
-|---|---|--:|---|
-{{- range .Seen}}
-| {{cell .Watcher}} | {{.Contact}} | {{took .Unanswered.Std.Milliseconds}} | {{cell .Error}} |
-{{- end}}
-{{end}}
-{{- if .Later}}
-## Afterwards
-{{range .Later}}
-- {{clock .At}} {{cell .What}}{{with .Result}}: {{cell .}}{{end}}
-{{- end}}
-{{end}}
-## Cause
-
-## What we change
-`))
-
-// markdownCell keeps a text in its cell of a table.
-func markdownCell(text string) string {
-	return strings.NewReplacer("\\", "\\\\", "|", "\\|", "\n", " ", "\r", " ", "<", "&lt;", "`", "\\`").Replace(text)
-}
-
-// report answers with the post-mortem of a plan.
-func (p *panel) report(w http.ResponseWriter, r *http.Request) {
-	v := p.visit(r, p.hub.look(r.Context(), recent))
-	view, err := recoveryView(v)
-	if err != nil {
-		p.fail(w, r, err)
-		return
-	}
-	one := view.(recovery)
-	if one.Running {
-		p.fail(w, r, api.Errorf(api.Refused, "The plan is not at its end yet."))
-		return
-	}
-	var text bytes.Buffer
-	if err := reportText.Execute(&text, one); err != nil {
-		p.fail(w, r, err)
-		return
-	}
-	w.Header().Set("Content-Type", "text/markdown; charset=utf-8")
-	w.Header().Set("Content-Disposition", fmt.Sprintf("attachment; filename=\"plan-%d.md\"", one.Plan))
-	_, _ = w.Write(text.Bytes()) // a browser that went away asks again
 }

@@ -23,6 +23,8 @@ func (s Situation) happened(past, recent story) []Happening {
 		out = append(out, Happening{Kind: Trouble, Text: "The watchers cannot tell how the servers are now."})
 	case serious:
 		out = append(out, s.trouble())
+	case s.Seen.Missed(s.Seen.Chain.Master()): // the verdict is about what has to come before a failover
+		out = append(out, Happening{Kind: Trouble, Text: fmt.Sprintf("Master %s does not answer.", s.Seen.Chain.Master())})
 	}
 	told := slices.DeleteFunc(slices.Clone(recent), func(e *journal.Entry) bool {
 		// A failover that was not done is old news once one is due, under way or done.
@@ -40,7 +42,8 @@ func (s Situation) happened(past, recent story) []Happening {
 		}
 		out = append(out, latest)
 	}
-	if open == nil && !s.blind() && !serious && s.Verdict.Action == topology.Alert && !s.missesFailedMaster(s.Verdict, past, recent) {
+	wrong := s.Verdict.Action != topology.None && s.Verdict.Action != topology.Wait && s.Verdict.Action != topology.Publish
+	if open == nil && !s.blind() && !serious && wrong && !s.missesFailedMaster(s.Verdict, past, recent) {
 		out = append(out, Happening{Kind: Trouble, Text: sentence(s.Verdict.Why)})
 	}
 	return out

@@ -25,10 +25,13 @@ func (s Situation) lost(past, recent story) topology.Claim {
 			}
 		}
 	}
-	if !found {
-		return nothingLost
+	switch {
+	case found:
+		return worst
+	case len(past) > 0 && past[0].AddsProduct() && s.Seen.Now.Sub(past[0].At) < shownFor: // its data may come from a backup
+		return topology.Claim{Answer: topology.No, Text: fmt.Sprintf("No, not since failoverd began to watch it (%s).", clock(past[0].At))}
 	}
-	return worst
+	return nothingLost
 }
 
 var nothingLost = topology.Claim{Answer: topology.No, Text: "No."}

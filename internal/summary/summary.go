@@ -69,18 +69,15 @@ type Situation struct {
 	Past    []*journal.Entry
 	// Braked says that the global brake would refuse an automatic failover.
 	Braked bool
-	// BackupsBehind says that the recovery point is older than it should be.
-	BackupsBehind bool
+	// BackupsFailAt is the server whose dump service is away or reports a failure, empty for none.
+	BackupsFailAt string
 	// SilentWatchers is a sentence that names the watchers that do not answer, empty when all do.
 	SilentWatchers string
 }
 
 // Of returns the summary of a product.
 func Of(s Situation) Summary {
-	if open := s.Product.Open; s.judged() && (open != nil && open.Opened() ||
-		s.Verdict.Row().AboutMaster && s.Verdict.Server != s.Seen.Chain.Master()) {
-		s.Verdict = s.Seen.Judge() // the leader's latest verdict may be from before a promotion
-	}
+	s = s.sincePromotion()
 	past := s.story()
 	recent := past.recent(s.Seen.Chain, s.Seen.Now)
 	return Summary{Happened: s.happened(past, recent), Writes: s.writes(), Lost: s.lost(past, recent), Do: s.task(past, recent)}
@@ -89,11 +86,17 @@ func Of(s Situation) Summary {
 // OfPlan returns the summary of one plan that has ended. past has the entries of its product, oldest first, e among them. Writes and Do
 // are about the present, and so are taken from present. That is nil if the product was not examined since the plan ended.
 func OfPlan(e *journal.Entry, past []*journal.Entry, present *Summary) Summary {
-	out := Summary{Happened: []Happening{happeningOf(e)}, Lost: story(past).lostBy(e),
-		Writes: topology.Claimf(topology.Unknown, "The servers were not examined afterwards."),
-		Do:     run("status "+e.Product, "See how the product is now: %s.")}
+	unknown := topology.Claimf(topology.Unknown, "The servers were not examined afterwards.")
+	out := Summary{Happened: []Happening{happeningOf(e)}, Writes: unknown, Lost: story(past).lostBy(e),
+		Do: run("status "+e.Product, "See how the product is now: %s.")}
 	if present != nil {
 		out.Writes, out.Do = present.Writes, present.Do
+	}
+	if e.What == string(promote.Failover) && !e.Promoted() && out.Writes.Answer != topology.Yes { // the master may be dead still
+		out.Lost = unknown
+		if present != nil {
+			out.Lost = present.Lost
+		}
 	}
 	return out
 }
@@ -117,6 +120,26 @@ func (s Summary) Urgency() int {
 		return len(worstFirst) - i
 	}
 	return 0
+}
+
+// probesLast is longer than any status probe counts.
+const probesLast = 10 * time.Second
+
+// sincePromotion returns the situation without what is from before the latest promotion: status probes, and the leader's verdict.
+func (s Situation) sincePromotion() Situation {
+	c, open := s.Seen.Case, s.Product.Open
+	if c.Chain.Last == nil || !s.judged() {
+		return s
+	}
+	if age := c.Now.Sub(c.Chain.Last.At).Abs(); age < probesLast {
+		c.Settled = topology.Duration(max(age, 1))
+		s.Seen = c.Digest()
+		s.Also = s.Seen.Alerts()
+	}
+	if open != nil && open.Opened() || s.Verdict.Row().AboutMaster && s.Verdict.Server != c.Chain.Master() {
+		s.Verdict = s.Seen.Judge()
+	}
+	return s
 }
 
 // judged says that the verdict is a leader's.

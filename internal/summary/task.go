@@ -3,7 +3,9 @@ package summary
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -26,8 +28,10 @@ func (s Situation) task(past, recent story) Task {
 	switch {
 	case s.SilentWatchers != "":
 		return run("watchers", "%[2]s. Start what is stopped there, and check with %[1]s.", s.SilentWatchers)
-	case s.BackupsBehind:
-		return run("doctor "+chain.Product, "The backups are behind. Find the cause: %s.")
+	case s.BackupsFailAt != "":
+		const command = "journalctl -u failoverd-dump"
+		return Task{Needed: true, Command: command,
+			Text: fmt.Sprintf("The backups fail or are behind. Find the cause with %q beside %s.", command, s.BackupsFailAt)}
 	case s.Verdict.Action == topology.None && s.Product.Open == nil && s.Seen.NoFailover() != "":
 		return run("doctor "+chain.Product, "No failover would be possible now. Find the cause: %s.")
 	}
@@ -40,6 +44,9 @@ func run(command, format string, args ...any) Task {
 	return Task{Needed: true, Command: command, Text: fmt.Sprintf(format, append([]any{`"` + command + `"`}, args...)...)}
 }
 
+// shortRepair is how long a plan takes at most that does not wait or copy data.
+const shortRepair = 10 * time.Second
+
 func (s Situation) taskNow(past, recent story) Task {
 	product, open := s.Seen.Chain.Product, s.Product.Open
 	switch {
@@ -51,11 +58,14 @@ func (s Situation) taskNow(past, recent story) Task {
 		return Task{Text: fmt.Sprintf("Nothing. failoverd finishes the %s by itself.", open.Plan.Kind)}
 	}
 	first := s.taskFor(s.Verdict, past, recent)
-	if first.Needed || s.failoverDue() {
+	if first.Needed || s.failoverDue() || s.Verdict.Rule == topology.RuleMasterSuspect {
 		return first
 	}
+	// A repair is likely to end the alerts beside it. One that takes long must not hide those by which writes are at risk.
+	repairs := open != nil || !slices.Contains([]topology.Action{topology.None, topology.Wait, topology.Alert}, s.Verdict.Action)
+	lasts := open != nil && s.Seen.Now.Sub(s.Product.OpenedAt) > shortRepair
 	for _, v := range s.Also {
-		if t := s.taskFor(v, past, recent); t.Needed && v.Action == topology.Alert && (open == nil || v.Row().Severity == topology.Critical) {
+		if t := s.taskFor(v, past, recent); t.Needed && (!repairs || lasts && v.Row().Severity == topology.Critical) {
 			return t
 		}
 	}
@@ -70,7 +80,9 @@ func (s Situation) taskFor(v topology.Verdict, past, recent story) Task {
 	product, master := chain.Product, chain.Master()
 	allowed, _ := chain.MayAct(s.Seen.Now, v.Action)
 	switch {
-	case v.Action == topology.None:
+	case v.Action == topology.None && s.writes().Answer == topology.No:
+		return run("explain "+product, "Remove what stops the writes at %[2]s, then check with %[1]s.", master)
+	case v.Action == topology.None && s.writes().Answer == topology.Yes:
 		return Task{Text: "Nothing."}
 	case v.Rule == topology.RuleMasterHeldDown, v.Action == topology.Failover && (!allowed || s.Braked):
 		return run("failover "+product+" --reason TEXT", "Bring %[2]s back, or promote another server: %[1]s.", master)
@@ -83,11 +95,11 @@ func (s Situation) taskFor(v topology.Verdict, past, recent story) Task {
 		return t
 	case v.Rule == topology.RuleServerMissing:
 		return s.taskForMissing(v, s.missesFailedMaster(v, past, recent))
-	case v.Action == topology.Wait:
+	case v.Action == topology.Wait, v.Action == topology.None:
 		return Task{Text: "Nothing yet. Look again in a few seconds. " + cmp.Or(v.Advice(product),
 			fmt.Sprintf("If it lasts: \"failoverd explain %s\".", product))}
 	case v.Action == topology.Alert:
-		return run("explain "+product, "See the cause: %s. %s", advice(product, v))
+		return taskForAlert(chain, v)
 	case chain.Mode != topology.Auto:
 		return run("mode "+product+" auto", "The product needs a repair. To let failoverd make it: %s.")
 	case !allowed:
@@ -96,12 +108,23 @@ func (s Situation) taskFor(v topology.Verdict, past, recent story) Task {
 	return Task{Text: "Nothing. failoverd repairs it by itself."}
 }
 
-// advice returns the rule's own advice. The verdict's server is not put into it where that is the master: the advice means another one.
-func advice(product string, v topology.Verdict) string {
-	if v.Row().AboutMaster {
+func taskForAlert(chain topology.Chain, v topology.Verdict) Task {
+	product := chain.Product
+	switch v.Rule {
+	case topology.RuleAccountRefused, topology.RuleMasterClosedToProbes, topology.RuleMasterUnfit, topology.RuleFailoverSlow:
+		return run("doctor "+product, "See what is wrong, and what repairs it: %s.")
+	case topology.RuleDurabilityWeak:
+		return run("doctor "+product+" --fix", "On a watcher, repair the settings: %s.")
+	case topology.RuleServerQuarantined:
+		if chain.Policy.Rebuild == topology.RebuildAsk {
+			return run("server rebuild "+product+" "+v.Server, "Save what only %[2]s has, and replace its data: %[1]s.", v.Server)
+		}
+		return run("explain "+product, "See why %[2]s is not rebuilt: %[1]s.", v.Server)
+	}
+	if v.Row().AboutMaster { // its advice is about another server
 		v.Server = ""
 	}
-	return sentence(v.Advice(product))
+	return run("explain "+product, "%[2]s %[1]s has the details.", sentence(v.Advice(product)))
 }
 
 // taskForMissing lets a server wait for the morning while the chain would survive the loss of its master.
@@ -109,6 +132,9 @@ func (s Situation) taskForMissing(v topology.Verdict, failed bool) Task {
 	what := fmt.Sprintf("find out why %s does not answer", v.Server)
 	if failed {
 		what = fmt.Sprintf("find out why %s failed", v.Server)
+	}
+	if facts, _ := s.Seen.Facts(s.Seen.Chain.Master()); facts == nil && failed {
+		return Task{Text: "Nothing yet. Look again in a few seconds."}
 	}
 	protected, _ := s.Seen.Protection()
 	if (protected || s.Seen.Chain.Policy.Durability != topology.SemiSync) && s.Seen.NoFailover() == "" {

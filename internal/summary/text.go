@@ -6,14 +6,15 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/journal"
 )
 
 // The four questions, as every output labels its answers.
 const (
 	AskHappened = "What happened"
-	AskWrites   = "Writes work"
-	AskLost     = "Anything lost"
-	AskDo       = "What to do"
+	AskWrites   = journal.AskWrites
+	AskLost     = journal.AskLost
+	AskDo       = journal.AskDo
 )
 
 // Line is one question with its answer.
@@ -30,7 +31,10 @@ func (s Summary) HappenedText(now time.Time) string {
 		return "No failover or switchover in the last 24 hours."
 	}
 	var parts []string
-	for _, h := range s.Happened {
+	for i, h := range s.Happened {
+		if h.At.IsZero() && i > 0 { // it must not seem to share the time of the one before
+			h.Text = "Now: " + h.Text
+		}
 		parts = append(parts, h.Dated(now))
 	}
 	return strings.Join(parts, " ")
@@ -41,7 +45,7 @@ func (h Happening) Dated(now time.Time) string {
 	if h.At.IsZero() {
 		return h.Text
 	}
-	when := h.At.UTC().Format("2006-01-02 15:04:05 MST")
+	when := clock(h.At)
 	if !now.IsZero() {
 		when += fmt.Sprintf(" (%s ago)", console.Age(max(now.Sub(h.At).Milliseconds(), 0))) // the clocks of two machines differ
 	}
@@ -50,6 +54,8 @@ func (h Happening) Dated(now time.Time) string {
 	}
 	return when + ": " + h.Text
 }
+
+func clock(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 MST") }
 
 // sentence ends a text with a full stop.
 func sentence(text string) string { return strings.TrimRight(text, ". ") + "." }

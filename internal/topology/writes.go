@@ -3,6 +3,7 @@ package topology
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -25,7 +26,7 @@ type Claim struct {
 
 // Claimf returns a claim whose text is the answer's word, and then the formatted sentences.
 func Claimf(answer Answer, format string, args ...any) Claim {
-	word := map[Answer]string{Yes: "Yes", No: "No", Unknown: "Unknown"}[answer]
+	word := strings.ToUpper(string(answer[:1])) + string(answer[1:])
 	return Claim{Answer: answer, Text: word + ". " + fmt.Sprintf(format, args...)}
 }
 
@@ -43,7 +44,7 @@ func (p *Assessment) Writes() Claim {
 	}
 	for _, s := range p.Chain.Servers {
 		if other := p.seen[s.Name]; other != m && s.Standing != Maintenance && other.recent() && other.facts.Open() &&
-			p.examinedSincePromotion(other) && (s.Standing == In || p.masterFacts() == nil) {
+			(s.Standing == In || p.masterFacts() == nil) {
 			return Claimf(Unknown, "%s is writable, but %s is the master.", s.Name, master)
 		}
 	}
@@ -53,15 +54,10 @@ func (p *Assessment) Writes() Claim {
 	if m.hanging >= hangsAfter {
 		return Claimf(No, "Master %s answers, but commits nothing.", master)
 	}
-	if m.facts == nil || m.factsAge > looksTooOld || !p.examinedSincePromotion(m) {
+	if m.facts == nil || m.factsAge > looksTooOld {
 		return Claimf(Unknown, "Master %s answers, but it has no recent status probe.", master)
 	}
 	return p.writesByFacts(m.facts)
-}
-
-// examinedSincePromotion says that the server's facts are younger than its present seat.
-func (p *Assessment) examinedSincePromotion(s *seen) bool {
-	return p.Chain.Last == nil || s.factsAge.Std() <= p.Now.Sub(p.Chain.Last.At).Abs()
 }
 
 // writesAtSilentMaster answers for a master that most watchers cannot query. Its clients may still reach it.
@@ -106,11 +102,13 @@ func (p *Assessment) writesByFacts(f *Facts) Claim {
 	return Claimf(Yes, "%s is the master.", master)
 }
 
-// enoughAckersAnswer looks past the master's count of its semi-sync clients, which includes one that froze while nobody wrote.
+// enoughAckersAnswer looks past the master's count of its semi-sync clients, which includes one that is far behind, or
+// that froze while nobody wrote.
 func (p *Assessment) enoughAckersAnswer(master *Facts) bool {
 	able := 0
 	for _, s := range p.seen {
-		if s.up() && s.facts != nil && s.facts.ReplicaSemiSync && p.sourceOf(s.facts) == p.of(p.master.Name) && s.facts.Link.IO == On {
+		if s.up() && s.facts != nil && s.facts.ReplicaSemiSync && p.sourceOf(s.facts) == p.of(p.master.Name) && s.facts.Link.IO == On &&
+			!p.behind(s) {
 			able++
 		}
 	}

@@ -30,7 +30,7 @@ func VerdictStyle(v topology.Verdict) Style {
 
 // Progress says how far an open plan is.
 func Progress(open promote.Progress) string {
-	text := fmt.Sprintf("plan %d, %s", open.Plan.ID, open.Plan.Kind)
+	text := fmt.Sprintf("plan %d, %s", open.Plan.ID, open.Plan.Purpose.Name(open.Plan.Kind))
 	if open.Plan.From != "" {
 		text += fmt.Sprintf(" %s → %s", open.Plan.From, open.Plan.Target)
 	}

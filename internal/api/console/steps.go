@@ -1,6 +1,8 @@
 package console
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/promote"
@@ -46,6 +48,23 @@ var meanings = map[promote.Goal]string{
 func MeaningOf(line string) string {
 	goal, _, _ := strings.Cut(line, " ")
 	return meanings[promote.Goal(goal)]
+}
+
+// ownSubject lists the goals whose meaning is a whole sentence. The server is the subject of the others.
+var ownSubject = []promote.Goal{promote.Published, promote.Seats, promote.Acks, promote.Saved, promote.Cloned, promote.Confirmed,
+	promote.NotHeldElsewhere, promote.Harmless, promote.Killed, promote.Freed}
+
+// PlainStep turns a step's line in a log into words, such as "db1 gets what other replicas received". It returns an unknown line as it is.
+func PlainStep(line string) string {
+	words, meaning := strings.Fields(line), MeaningOf(line)
+	if meaning == "" || len(words) < 2 {
+		return cmp.Or(meaning, line)
+	}
+	servers := strings.ReplaceAll(strings.Trim(words[1], "{},"), ",", ", ")
+	if slices.Contains(ownSubject, promote.Goal(words[0])) {
+		return servers + ": " + meaning
+	}
+	return servers + " " + meaning
 }
 
 // Meaning says in plain words what a step does.

@@ -18,6 +18,8 @@ type condition struct {
 	epoch   uint64
 	// minor says that writes go on as they should, whatever the kind.
 	minor bool
+	// aboutVerdict says that it is the product's verdict, and not an alert beside it.
+	aboutVerdict bool
 	// lasts is how long it must have been so. What passes by itself wakes nobody.
 	lasts   time.Duration
 	message journal.Message
@@ -40,7 +42,7 @@ func conditions(s *journal.State, seen Seen) []condition {
 		if open := p.Open; open != nil && open.Plan.Kind.Promotes() {
 			kind := Kind(open.Plan.Kind)
 			out = append(out, condition{about: promotionOf(name, kind, open.Plan.Epoch), kind: kind, product: name, epoch: open.Plan.Epoch,
-				message: promotionBegan(open.Plan)})
+				message: answeredByOpenPlan(promotionBegan(open.Plan), p)})
 		}
 		for _, server := range p.Chain.Servers {
 			about := func(kind Kind) string { return fmt.Sprintf("%s/%s/%s", name, kind, server.Name) }
@@ -100,6 +102,7 @@ func ofChain(p journal.Product, seen Chain) []condition {
 			told[about] = true
 			add(Attention, about, pageDelay(v), attention(name, v))
 			out[len(out)-1].minor = v.Row().Severity == topology.Minor
+			out[len(out)-1].aboutVerdict = v.Rule == seen.Verdict.Rule
 		}
 	}
 	if p.Open != nil && seen.Waiting != "" {

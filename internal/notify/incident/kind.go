@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -74,6 +75,8 @@ type Chain struct {
 	Also    []topology.Verdict
 	// Waiting says why the open plan does not get on, empty when it does.
 	Waiting string
+	// Summary has the answers that every message about the product begins with. It may be nil.
+	Summary *summary.Summary
 	// Dump is what the dump service reports, nil without one.
 	Dump *Dump
 }

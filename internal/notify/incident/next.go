@@ -6,6 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 )
 
 // Follow finds out what is new. It remembers since when conditions hold; another leader begins anew.
@@ -15,6 +16,8 @@ type Follow struct {
 
 	since map[string]time.Time // when a condition was first seen
 	gone  map[string]time.Time // when that of an incident was first missed
+
+	awaitsLook bool
 }
 
 const (
@@ -27,6 +30,7 @@ const (
 // Next returns what is to be noted in the journal, in this order. When something is not noted, the
 // rest must wait for the next call.
 func (f *Follow) Next(s *journal.State, seen Seen, now time.Time) []journal.News {
+	f.awaitsLook = false
 	last := uint64(1)
 	if n := len(s.History); n > 0 {
 		last = s.History[n-1].ID
@@ -36,9 +40,14 @@ func (f *Follow) Next(s *journal.State, seen Seen, now time.Time) []journal.News
 	}
 	var out []journal.News
 	for _, e := range s.History {
-		if e.ID > s.Told && now.Sub(e.At) < fresh {
-			out = append(out, f.ofEntry(s, e)...)
+		if e.ID <= s.Told || now.Sub(e.At) >= fresh {
+			continue
 		}
+		news := f.ofEntry(s, e, seen.summarySince(e.Product, e.At, now))
+		if len(news) > 0 && f.holdsBack(seen, e.Product, e.At, now, e.Promoted()) {
+			return out // later news would mark this entry as told
+		}
+		out = append(out, news...)
 	}
 	if len(out) > 0 {
 		return out // the rest is judged by what the journal says then
@@ -55,7 +64,7 @@ func (f *Follow) Next(s *journal.State, seen Seen, now time.Time) []journal.News
 			since = now
 		}
 		if now.Sub(since) >= c.lasts {
-			out = append(out, f.begin(c, now, journal.News{})...)
+			out = append(out, f.beginAnswered(c, since, seen, now)...)
 		}
 		if f.since == nil {
 			f.since = map[string]time.Time{}
@@ -68,8 +77,9 @@ func (f *Follow) Next(s *journal.State, seen Seen, now time.Time) []journal.News
 		}
 	}
 	for _, i := range s.Incidents {
-		if i.Ended == nil && !held[i.About] && f.over(s, i, seen, now) {
-			m := ending(s, i)
+		if i.Ended == nil && !held[i.About] && f.over(s, i, seen, now) &&
+			(s.Products[i.Product] == nil || !f.holdsBack(seen, i.Product, latest(s, i), now, false)) {
+			m := ending(s, i, seen, now)
 			m.At = now
 			out = append(out, journal.News{End: &journal.Over{ID: i.ID, Message: m}, Told: last})
 		}
@@ -105,14 +115,32 @@ func (f *Follow) begin(c condition, at time.Time, with journal.News) []journal.N
 	return []journal.News{with}
 }
 
-// ofEntry is what an entry of the history ends, or began and ended before anybody looked.
-func (f *Follow) ofEntry(s *journal.State, e journal.Entry) []journal.News {
+// beginAnswered is begin for a condition that has held since the given time. The message gets the answers of the product's summary.
+func (f *Follow) beginAnswered(c condition, since time.Time, seen Seen, now time.Time) []journal.News {
+	if c.product == "" || c.message.Writes != nil || len(f.Targets(c.kind, c.product)) == 0 {
+		return f.begin(c, now, journal.News{})
+	}
+	if c.kind != Quarantine && c.kind != Maintenance { // only these are in the journal before a look shows them
+		c.message = answered(c.message, since, seen.summarySince(c.product, time.Time{}, now), c.aboutVerdict)
+		return f.begin(c, now, journal.News{})
+	}
+	if f.holdsBack(seen, c.product, since, now, false) {
+		return nil
+	}
+	c.message = answered(c.message, since, seen.summarySince(c.product, since, now), false)
+	return f.begin(c, now, journal.News{})
+}
+
+// ofEntry is what an entry of the history ends, or began and ended before anybody looked. present is the product's summary from after
+// the entry, or nil.
+func (f *Follow) ofEntry(s *journal.State, e journal.Entry, present *summary.Summary) []journal.News {
 	if e.What == string(journal.HandOver) { // what the stop does to writes is told by itself
 		return nil
 	}
 	missed := e.Result == journal.ResultSkipped && e.What == string(promote.Switchover) // it was scheduled
 	if e.Result == journal.ResultSkipped && !missed {
-		c := condition{about: e.Product + "/skipped/" + string(e.Rule), kind: Skipped, product: e.Product, message: skipped(e)}
+		c := condition{about: e.Product + "/skipped/" + string(e.Rule), kind: Skipped, product: e.Product,
+			message: answered(skipped(e), e.At, present, present != nil && present.Do.Needed)}
 		if open(s, c.about) != nil {
 			return nil
 		}
@@ -121,14 +149,19 @@ func (f *Follow) ofEntry(s *journal.State, e journal.Entry) []journal.News {
 	if e.Plan == 0 && !missed || !promote.Kind(e.What).Promotes() {
 		return nil
 	}
-	happened := promoted(e)
+	happened := e.Promoted()
 	c := condition{kind: Kind(e.What), product: e.Product, epoch: e.Epoch, message: promotionBeganBy(e)}
 	if !happened {
 		c.epoch++ // the one that it would have led to
 	}
 	c.about = promotionOf(e.Product, c.kind, c.epoch)
-	m := promotionEnded(e)
+	m := answeredByPlan(promotionEnded(e), s, e, present)
 	m.At = e.At
+	// Some targets show only the first message of an incident, so one that is sent after the end has the end's answers.
+	c.message.Happened, c.message.Writes, c.message.Lost, c.message.Do = m.Happened, m.Writes, m.Lost, m.Do
+	if happened || c.kind != Failover {
+		c.message.Does = m.Does
+	}
 	switch i := open(s, c.about); {
 	case c.kind == Failover && !happened && i != nil:
 		return nil // the master may be dead still, and the next try is of the same incident
@@ -142,11 +175,6 @@ func (f *Follow) ofEntry(s *journal.State, e journal.Entry) []journal.News {
 		n.Begin.Ended = &m
 	}
 	return out
-}
-
-// promoted says whether the plan of an entry made another server the master.
-func promoted(e journal.Entry) bool {
-	return e.Result == journal.ResultDone || e.Result == journal.ResultOvertaken
 }
 
 // over says whether an incident whose condition does not hold is over. What was seen before it

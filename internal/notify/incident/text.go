@@ -13,45 +13,41 @@ import (
 )
 
 func promotionBegan(plan promote.Plan) journal.Message {
-	return began(Kind(plan.Kind), plan.Product, plan.From, plan.Target, plan.Why, plan.Actor)
-}
-
-func promotionBeganBy(e journal.Entry) journal.Message {
-	if e.Result == journal.ResultSkipped {
-		return journal.Message{Subject: fmt.Sprintf("%s: a scheduled switchover from %s to %s is due", e.Product, e.From, e.To),
-			Happened: sentence(fmt.Sprintf("%s asked for it: %s", e.Actor, e.Why)),
-			Does:     "A second message says what became of it."}
-	}
-	return began(Kind(e.What), e.Product, e.From, e.To, e.Why, e.Actor)
-}
-
-func began(kind Kind, product, from, to, why, actor string) journal.Message {
-	m := journal.Message{Subject: fmt.Sprintf("%s: %s from %s to %s began", product, kind, from, to), Happened: sentence(why),
-		Does: fmt.Sprintf("failoverd makes %s the master. A second message follows when that is over.", to)}
-	if kind == Switchover {
-		m.Happened = sentence(fmt.Sprintf("%s asked for it: %s", actor, why))
+	m := began(Kind(plan.Kind), plan.Product, plan.From, plan.Target)
+	if m.Happened = sentence(fmt.Sprintf("Master %s has failed: %s", plan.From, plan.Why)); plan.Kind == promote.Switchover {
+		m.Happened = sentence(fmt.Sprintf("%s asked for it: %s", plan.Actor, plan.Why))
 	}
 	return m
 }
 
+// promotionBeganBy is the first message about a plan that has ended already. The plan's summary says what happened.
+func promotionBeganBy(e journal.Entry) journal.Message {
+	if e.Result == journal.ResultSkipped {
+		return journal.Message{Subject: fmt.Sprintf("%s: a scheduled switchover from %s to %s is due", e.Product, e.From, e.To)}
+	}
+	return began(Kind(e.What), e.Product, e.From, e.To)
+}
+
+func began(kind Kind, product, from, to string) journal.Message {
+	return journal.Message{Subject: fmt.Sprintf("%s: %s from %s to %s began", product, kind, from, to),
+		Does: fmt.Sprintf("failoverd makes %s the master. A second message follows when that is over.", to)}
+}
+
+// promotionEnded has what the plan's summary does not say: the subject, the cause, and what failoverd does next.
 func promotionEnded(e journal.Entry) journal.Message {
 	switch {
 	case e.Result == journal.ResultOvertaken:
 		return journal.Message{Subject: fmt.Sprintf("%s: %s became the master and failed too", e.Product, e.To),
 			Happened: sentence(fmt.Sprintf("The %s was %s", e.What, e.Outcome)),
-			Does:     "failoverd judges the chain anew, and promotes the next server if there is one.",
-			Do:       fmt.Sprintf("Watch it: `failoverd explain %s`.", e.Product)}
-	case !promoted(e):
+			Does:     "failoverd judges the chain anew, and promotes the next server if there is one."}
+	case !e.Promoted():
 		return journal.Message{Subject: fmt.Sprintf("%s: the %s was not done, %s is still the master", e.Product, e.What, e.From),
-			Happened: sentence(fmt.Sprintf("The %s was %s", e.What, e.Outcome)),
-			Do:       fmt.Sprintf("`failoverd history %s` shows what was tried.", e.Product)}
+			Happened: sentence(fmt.Sprintf("%s had asked for it: %s", e.Actor, e.Why))}
 	}
-	m := journal.Message{Subject: fmt.Sprintf("%s: %s is the master", e.Product, e.To),
-		Happened: fmt.Sprintf("The %s from %s took %s.", e.What, e.From, console.Took(e.Ms))}
-	if e.What == string(promote.Failover) {
-		m.Happened += " " + sentence(e.Why)
-		m.Does = fmt.Sprintf("%s comes back as a replica by itself when it runs again.", e.From)
-		m.Do = fmt.Sprintf("Find out why %s failed. `failoverd history %s` shows each step.", e.From, e.Product)
+	m := journal.Message{Subject: fmt.Sprintf("%s: %s is the master", e.Product, e.To), Happened: sentence("The reason: " + e.Why)}
+	if e.FailedOver() {
+		m.Does = fmt.Sprintf("%s comes back as a replica by itself when it runs again. `failoverd history %s` shows each step.",
+			e.From, e.Product)
 	}
 	return m
 }
@@ -168,23 +164,23 @@ func lateCopies(product string, d Dump) []late {
 }
 
 // ending is what to say when an incident is over by itself.
-func ending(s *journal.State, i journal.Incident) journal.Message {
-	master := ""
-	if p := s.Products[i.Product]; p != nil {
-		master = p.Chain.Master()
+func ending(s *journal.State, i journal.Incident, seen Seen, now time.Time) journal.Message {
+	m, p := journal.Message{Subject: "over: " + i.Began.Subject}, s.Products[i.Product]
+	if p == nil {
+		return m
 	}
-	switch Kind(i.Kind) {
+	present := seen.summarySince(i.Product, latest(s, i), now)
+	switch m.Happened = "It is over."; Kind(i.Kind) {
 	case Failover:
 		for _, e := range slices.Backward(s.History) {
 			if e.Product == i.Product && e.Plan != 0 && e.What == string(promote.Failover) {
-				return promotionEnded(e)
+				return answeredByPlan(promotionEnded(e), s, e, present)
 			}
 		}
 	case Skipped:
-		return journal.Message{Subject: fmt.Sprintf("%s: no failover is due any more", i.Product),
-			Happened: fmt.Sprintf("%s is the master.", master)}
+		m.Subject, m.Happened = i.Product+": no failover is due any more", p.Chain.Master()+" is the master."
 	}
-	return journal.Message{Subject: "over: " + i.Began.Subject}
+	return answered(m, now, present, false)
 }
 
 // filled puts the names into the commands of a rule.

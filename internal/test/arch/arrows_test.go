@@ -31,7 +31,7 @@ var arrows = map[string][]string{
 	"follow": {"publish", "object", "host/endpoints", "host/textfile", "host/process", "host/config", "follow/source", "follow/wire",
 		"follow/answer", "follow/consul", "follow/proxysql", "follow/rfc2136", "follow/route53", "follow/haproxy", "follow/proxy"},
 	"watcher/hook":    {"topology", "promote", "journal", "host/process"},
-	"notify":          {"journal", "api", "notify/incident"},
+	"notify":          {"topology", "journal", "api", "notify/incident"},
 	"notify/incident": {"topology", "promote", "journal", "backup/wire", "api/console", "summary"},
 	"summary":         {"topology", "promote", "journal", "api/console"},
 	// Copies of whole servers: how they are made, and when.

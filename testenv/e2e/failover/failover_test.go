@@ -137,6 +137,10 @@ func TestADeploymentThroughItsTroubles(t *testing.T) {
 		go before.Kill()
 		epoch++
 		e2e.AwaitWrites(t, s, epoch) // the web servers heard it from the watchers
+		for _, command := range []string{"status", "explain"} {
+			e2e.AwaitAnswers(t, s, `^What happened: \S+ \S+ UTC \(\S+ s ago\), plan \d+: Master `+before.Name+` failed, and db\d took over\..* `+
+				`Writes work: Yes\..* Anything lost: No\. Semi-sync protected .* What to do: Nothing now\.`, command, "shop")
+		}
 		e2e.AssertNothingLost(t, s)
 		further := e2e.Must(s3.Open(t.Context(), second, s3.Options{}))
 		require.Eventually(t, func() bool {

@@ -78,6 +78,7 @@ func TestAPersonGoesOnWithoutWhatIsLost(t *testing.T) {
 	assert.Contains(t, out, "db3 is the master of shop, epoch 2")
 	e2e.AwaitEpoch(t, s, 2)
 	e2e.AwaitWrites(t, s, 2)
+	e2e.AwaitAnswers(t, s, `db3 took over on the order of operator.* Anything lost: Yes\. db3 lacks at least \d+ transactions`, "status")
 	code, out, errs = e2e.Command(t, s, "history", "shop")
 	require.Zero(t, code, errs)
 	assert.Contains(t, out, "failover skipped")

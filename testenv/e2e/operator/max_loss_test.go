@@ -63,4 +63,5 @@ func TestAPersonDecidesOnWritesThatOnlyTheMasterHad(t *testing.T) {
 	t.Log(out)
 	e2e.AwaitEpoch(t, s, 2)
 	e2e.AwaitWrites(t, s, 2)
+	e2e.AwaitAnswers(t, s, `Writes work: Yes\..* Anything lost: Yes\..* What to do: Start db1 again`, "status")
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/notify"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
@@ -115,6 +116,10 @@ hooks:
 	require.NoError(t, s.Await(t.Context(), "health", func(p api.Product) bool { return p.Verdict.Rule == "healthy" }))
 	assert.Equal(t, []string{"trigger shop: failover from db1 to db2 began", "resolve shop: db2 is the master"}, box.told()[3:])
 	assert.Equal(t, box.got[3].Key, box.got[4].Key)
+	assert.Regexp(t, `^\S+ \S+ UTC, plan \d+: Master db1 failed, and db2 took over`, box.got[4].Happened)
+	require.NotNil(t, box.got[4].Lost)
+	assert.Equal(t, topology.No, box.got[4].Lost.Answer, box.got[4].Lost.Text)
+	e2e.AwaitAnswers(t, s, `Master db1 failed.* Anything lost: No\. Semi-sync protected`, "status") // at another leader
 
 	ran, err := os.ReadFile(said)
 	require.NoError(t, err)

@@ -56,6 +56,7 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 		awaitRebuilt(t, s, old.Name)
 		e2e.AssertNothingLost(t, s)
 
+		e2e.AwaitAnswers(t, s, `Anything lost: No\..* failoverd saved \d+ transactions? that only `+old.Name+` had in \S*errant/`, "status")
 		m, text := saved(t, s, old.Name)
 		assert.Equal(t, epoch, m.Epoch)
 		assert.Equal(t, m.Set.String(), m.Found.String(), "all of it was in the binary log")

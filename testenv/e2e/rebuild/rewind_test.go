@@ -98,6 +98,9 @@ func TestAKilledMasterComesBackWithoutACopy(t *testing.T) {
 	for _, e := range history {
 		assert.NotEqual(t, string(promote.Rebuild), e.What)
 	}
+	_, out, _ := e2e.Command(t, s, "history", s.Product)
+	assert.Contains(t, out, "rewind "+master.Name)
+	e2e.AwaitAnswers(t, s, `saved 9 transactions that only `+master.Name+` had and nobody acknowledged in \S*errant/`, "status")
 	keys, err := s.S3.Keys()
 	require.NoError(t, err)
 	assert.True(t, slices.ContainsFunc(keys, func(key string) bool {

@@ -1,0 +1,30 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/summary"
+)
+
+func TestAWatcherWithoutSummariesGetsNoAnswersPrinted(t *testing.T) {
+	var out strings.Builder
+	var c cli
+	c.out, c.now = &out, time.Now
+	c.printSummaries([]api.Product{{Name: "shop"}, {Name: "blog"}})
+	assert.Empty(t, out.String())
+}
+
+func TestAnAnswerKeepsACommandOnOneLineAndControlCharactersOffTheTerminal(t *testing.T) {
+	var out strings.Builder
+	const command = `"failoverd failover shop --accept-data-loss --dry-run".`
+	var c cli
+	c.out = &out
+	c.printAnswers([]summary.Line{{Question: summary.AskDo, Answer: strings.Repeat("word ", 12) + "\x1b[2J " + command}})
+	assert.Contains(t, out.String(), " "+command+"\n")
+	assert.NotContains(t, out.String(), "\x1b")
+}

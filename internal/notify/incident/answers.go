@@ -1,0 +1,87 @@
+package incident
+
+import (
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const (
+	// awaitLook is how long news waits for a look at the servers that is newer than the news. After that it says that it does not know.
+	awaitLook = 3 * time.Second
+	// lookCounts is how old a look may be whose answers go into a message.
+	lookCounts = 10 * time.Second
+)
+
+// AwaitsLook says that the latest call of Next held news back until the leader has looked at the servers again.
+func (f *Follow) AwaitsLook() bool { return f.awaitsLook }
+
+// summarySince returns the product's summary if the leader made it lately and not before since, and nil otherwise.
+func (seen Seen) summarySince(product string, since, now time.Time) *summary.Summary {
+	if seen.At.Before(since) || now.Sub(seen.At) > lookCounts {
+		return nil
+	}
+	return seen.Chains[product].Summary
+}
+
+// holdsBack reports whether the news of a product that dates from since has to wait for a look. With settled it also waits for a look
+// at which the chain is no longer changing.
+func (f *Follow) holdsBack(seen Seen, product string, since, now time.Time, settled bool) bool {
+	chain := seen.Chains[product]
+	if chain.Summary == nil && !seen.At.IsZero() || now.Sub(since).Abs() >= awaitLook {
+		return false
+	}
+	present := seen.summarySince(product, since, now)
+	wait := present == nil ||
+		settled && (present.Writes.Answer != topology.Yes || chain.Verdict.Action != topology.None && chain.Verdict.Action != topology.Alert)
+	f.awaitsLook = f.awaitsLook || wait
+	return wait
+}
+
+// answered returns the message with its time, and with what a summary says of writes and loss. present may be nil. A message about the
+// product's verdict also takes the summary's task, which has a command.
+func answered(m journal.Message, at time.Time, present *summary.Summary, aboutVerdict bool) journal.Message {
+	m.Happened = summary.Happening{At: at, Text: m.Happened}.Dated(time.Time{})
+	unknown := topology.Claimf(topology.Unknown, "The servers were not examined just now.")
+	m.Writes, m.Lost = &unknown, &unknown
+	if present != nil {
+		m.Writes, m.Lost = &present.Writes, &present.Lost
+		if m.Do == "" || aboutVerdict {
+			m.Do = present.Do.Text
+		}
+	}
+	return m
+}
+
+// answeredByPlan returns the message about an entry's failover or switchover with the four answers of its summary.
+func answeredByPlan(m journal.Message, s *journal.State, e journal.Entry, present *summary.Summary) journal.Message {
+	past, own := s.Pasts()[e.Product], &e
+	for _, other := range past {
+		if other.ID == e.ID && other.Plan == e.Plan {
+			own = other
+		}
+	}
+	if own == &e { // its product was removed and added again
+		past = []*journal.Entry{own}
+	}
+	answers := summary.OfPlan(own, past, present)
+	m.Happened = sentence(answers.HappenedText(time.Time{}) + " " + m.Happened)
+	m.Writes, m.Lost, m.Do = &answers.Writes, &answers.Lost, answers.Do.Text
+	return m
+}
+
+// answeredByOpenPlan returns the message about a failover or switchover that has begun with the four answers.
+func answeredByOpenPlan(m journal.Message, p *journal.Product) journal.Message {
+	plan := p.Open.Plan
+	m.Happened = summary.Happening{At: p.OpenedAt, Plan: plan.ID, Text: m.Happened}.Dated(time.Time{})
+	writes := topology.Claimf(topology.No, "Writes wait until %s is the master.", plan.Target)
+	if plan.Kind == promote.Switchover || p.Open.Opened() {
+		writes = topology.Claimf(topology.Unknown, "They pause while the master changes.")
+	}
+	m.Writes, m.Lost = &writes, new(summary.OfOpenPlan(plan))
+	m.Do = "Nothing yet. If no second message comes within a minute: `failoverd explain " + plan.Product + "`."
+	return m
+}
