@@ -58,6 +58,11 @@ performance_schema_hosts_size=20
 performance_schema_users_size=20
 `
 
+// RecordSessions are lines for Options.Config that bring back MySQL's default record of statements and transactions.
+var RecordSessions = []string{"performance_schema_consumer_events_statements_current=ON",
+	"performance_schema_consumer_events_transactions_current=ON", "performance_schema_max_digest_length=1024",
+	"performance_schema_digests_size=200"}
+
 // replicated is how every server of a chain boots: read-only, unable to acknowledge anything, and with what it
 // received kept. The loose_ prefix lets the semi-sync settings stand before the plugins are known.
 const replicated = `

@@ -121,6 +121,8 @@ type Server struct {
 	Lag *int64 `json:"lagTransactions"`
 	// LagMs is an upper bound of its replication lag in milliseconds, nil when unknown.
 	LagMs *int64 `json:"lagMs"`
+	// Behind is its measured lag, nil while it or the master does not answer. Unlike LagMs, it is known while replication is stopped.
+	Behind *Lag `json:"behind,omitempty"`
 	// Facts are the newest known, nil when there are none.
 	Facts *Facts `json:"facts"`
 }

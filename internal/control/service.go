@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/memo"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -31,6 +32,10 @@ type Service struct {
 	members     Members
 	authorities []string
 
+	trends       trends
+	activity     *memo.Cache[topology.Activity]
+	readActivity ActivityFunc
+
 	// inventoryMu is held from the last read of the inventory until its change is in the journal.
 	inventoryMu sync.Mutex
 	dryRun      dryRunCache
@@ -53,6 +58,8 @@ type Config struct {
 	Cluster Cluster
 	// Doctor is needed for changes of the inventory and for rebuilds.
 	Doctor Doctor
+	// Activity, if set, adds long statements to the details of a server.
+	Activity ActivityFunc
 	// Verifier is needed for data comparisons.
 	Verifier *verify.Service
 	// Installation is needed for tokens and enrollments; nil when the watcher has no issuer.
@@ -70,7 +77,8 @@ func New(w Watcher, cfg Config) *Service {
 	return &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: newWebServers(cfg.Feed),
 		Stops: newStops(cfg.Clock), Announcements: newAnnouncements(cfg.Clock), watcher: w, clock: cfg.Clock, keepLog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, publishable: cfg.Publishable,
-		members: cfg.Members, authorities: cfg.Authorities, installation: cfg.Installation}
+		members: cfg.Members, authorities: cfg.Authorities, installation: cfg.Installation,
+		activity: newActivityCache(), readActivity: cfg.Activity}
 }
 
 // Watcher gives a Service access to the journal and to the status probes of its watcher.

@@ -63,6 +63,7 @@ func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
 		p := productOf(live, assessment, state.Products[name].Open)
 		p.Scheduled, p.Verification = state.Products[name].Scheduled, comparisonOf(state.Products[name].Verification)
 		p.Rolling = s.unfinishedRolling(state.Products[name], live)
+		s.trends.addLags(name, live.Case.Chain, p.Servers, now)
 		if out.Leads { // a watcher that led before has old reports
 			p.Copies = s.DumpServices.BackupStatus(name, now)
 			p.Refill = s.DumpServices.RestoreStatus(live, now)
@@ -129,8 +130,7 @@ func serverOf(chain topology.Chain, assessment *topology.Assessment, server topo
 	}
 	s.Facts = &api.Facts{AgeMs: age.Std().Milliseconds(), Version: facts.Version, ReadOnly: !facts.Open(), Executed: facts.Executed.String()}
 	if link := facts.Link; link != nil {
-		s.Facts.Link = &api.Link{SourceAddr: link.SourceAddr, IO: link.IO, SQL: link.SQL,
-			SilenceMs: link.Silence.Std().Milliseconds(), IOError: link.IOError, SQLError: link.SQLError}
+		s.Facts.Link = linkOf(link)
 	}
 	if server.Seat == topology.Master {
 		return s

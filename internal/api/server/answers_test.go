@@ -38,6 +38,8 @@ func TestAnswersAreAsTheDocumentSays(t *testing.T) {
 		{"GET", "/v1/inventory", "", 200},
 		{"GET", "/v1/products/shop/explain", "", 200},
 		{"GET", "/v1/products/shop/doctor", "", 200},
+		{"GET", "/v1/products/shop/servers/db3", "", 200},
+		{"GET", "/v1/products/shop/trends", "", 200},
 		{"GET", "/v1/products/none/explain", "", 404},
 		{"POST", "/v1/products/shop/switchover", `{"dryRun":true}`, 200},
 		{"POST", "/v1/products/shop/switchover", `{"to":"db9","dryRun":true}`, 409},

@@ -36,6 +36,9 @@ var operations = map[string]operation{
 	"GET /v1/products/{product}/explain": {about: "Why a product is judged as it is, and what failoverd would do. " +
 		"The servers are examined first.", out: api.Explanation{}},
 	"GET /v1/products/{product}/doctor": {about: "Examine the servers of a product.", out: []api.Finding{}},
+	"GET /v1/products/{product}/servers/{server}": {about: "One server: replication state, settings, long statements and transactions, " +
+		"and its lag and commit rate over the last hour.", out: api.ServerDetails{}},
+	"GET /v1/products/{product}/trends": {about: "The lag and commit rate of a product over the last hour.", out: api.Trends{}},
 	"POST /v1/products/{product}/switchover": {about: "Change the master while it works, now or at a set time.", in: api.SwitchoverRequest{},
 		out: api.PlanReply{}},
 	"DELETE /v1/products/{product}/switchover":   {about: "Cancel a scheduled switchover.", out: api.Ack{}},

@@ -62,6 +62,8 @@ func (h *handler) routes() []route {
 		{"POST /v1/inventory", people, leaderOnly, 3 * shortTimeout, h.changeInventory},
 		{"GET /v1/products/{product}/explain", viewers, leaderFirst, shortTimeout, h.explain},
 		{"GET /v1/products/{product}/doctor", viewers, leaderFirst, longTimeout, h.doctor},
+		{"GET /v1/products/{product}/servers/{server}", viewers, leaderFirst, shortTimeout, h.serverDetails},
+		{"GET /v1/products/{product}/trends", viewers, leaderFirst, shortTimeout, h.trends},
 		{"POST /v1/products/{product}/switchover", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Switchover)},
 		{"DELETE /v1/products/{product}/switchover", people, leaderOnly, shortTimeout, h.cancelSwitchover},
 		{"GET /v1/products/{product}/rolling-restart", viewers, leaderOnly, shortTimeout, h.readRolling},

@@ -100,8 +100,9 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, parts: p}
 	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable, Members: b, Authorities: p.authorities,
-		Installation: p.installation})
+		Installation: p.installation, Activity: p.readActivity})
 	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)
+	go requests.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })
 	handler := server.NewHandler(server.Config{Control: requests, Node: b, Journal: b, Members: b, Views: b, Archive: b, Now: time.Now,
 		Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates, Notifier: notifier, Peers: peers.client})
 	httpServer, listener, err := listen(cfg, p, handler)
@@ -138,6 +139,11 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 func (p *Service) mysqlConfig(s topology.Server, account mysql.Account) mysql.Config {
 	return mysql.Config{Addr: s.Addr(), Account: account, TLS: p.credentials.TLS, Replication: p.credentials.Replication,
 		CloneDataRate: p.cfg.MySQL.Clone.DataRate, CloneNetworkRate: p.cfg.MySQL.Clone.NetworkRate}
+}
+
+// readActivity reads the long statements and transactions of a server with the probe account.
+func (p *Service) readActivity(ctx context.Context, s topology.Server, long time.Duration) (topology.Activity, error) {
+	return mysql.ReadActivity(ctx, p.mysqlConfig(s, p.credentials.Probe).Login(), long)
 }
 
 // initialPeers returns the watchers of the configuration as the members of a new Raft cluster.

@@ -30,13 +30,15 @@ type Options struct {
 	Notifier     server.Notifier
 	Peers        *http.Client
 	Publishable  func([]topology.Chain) error
+	Activity     control.ActivityFunc
 	Control      *control.Service // made by NewService when nil
 	Now          func() time.Time // time.Now when nil
 }
 
 // NewService returns the service that decides on the requests to w.
 func NewService(w Watcher, o Options) *control.Service {
-	cfg := control.Config{Clock: hurried{o.now()}, Cluster: w, Doctor: w, Verifier: &verify.Service{}, Publishable: o.Publishable}
+	cfg := control.Config{Clock: hurried{o.now()}, Cluster: w, Doctor: w, Verifier: &verify.Service{}, Publishable: o.Publishable,
+		Activity: o.Activity}
 	if o.Feed != nil {
 		cfg.Feed = o.Feed
 	}

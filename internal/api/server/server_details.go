@@ -1,0 +1,11 @@
+package server
+
+import "context"
+
+func (h *handler) serverDetails(ctx context.Context, c *call) (any, error) {
+	return h.Control.ServerDetails(ctx, c.product(), c.request.PathValue("server"))
+}
+
+func (h *handler) trends(_ context.Context, c *call) (any, error) {
+	return h.Control.Trends(c.product())
+}

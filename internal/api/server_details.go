@@ -1,0 +1,125 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// ServerDetails is what the watchers know of one server.
+type ServerDetails struct {
+	Product string `json:"product"`
+	// Server is the same as in the status.
+	Server Server `json:"server"`
+	// Probe is the latest status probe that succeeded, however old. It is nil when there was none.
+	Probe *Probe `json:"probe"`
+	// Unmet are all requirements that this probe shows to be unmet, also those that are only advice.
+	Unmet    []UnmetRequirement `json:"unmet"`
+	Activity ActivityReading    `json:"activity"`
+	Trends   Trends             `json:"trends"`
+}
+
+// Probe is the replication state and the settings of a server at one moment.
+type Probe struct {
+	// AgeMs is its age. Current is false when the server does not answer now, or its probes do not end.
+	AgeMs   int64 `json:"ageMs"`
+	Current bool  `json:"current"`
+
+	Version  string `json:"version"`
+	UUID     string `json:"uuid"`
+	ServerID uint32 `json:"serverId"`
+	UptimeMs int64  `json:"uptimeMs"`
+	// Link is nil for a server without a source. DelayMs is the link's SOURCE_DELAY.
+	Link    *Link `json:"link"`
+	DelayMs int64 `json:"delayMs,omitempty"`
+	// Executed and Purged are gtid_executed and gtid_purged. Unapplied is what only the relay log has.
+	Executed  string `json:"executed"`
+	Purged    string `json:"purged"`
+	Unapplied string `json:"unapplied"`
+	// SemiSyncSource is the source side of semi-sync, and SemiSyncReplica is rpl_semi_sync_replica_enabled.
+	SemiSyncSource  topology.SourceSemiSync `json:"semiSyncSource"`
+	SemiSyncReplica bool                    `json:"semiSyncReplica"`
+	// Settings are the global variables that failoverd depends on, by name.
+	Settings map[string]string `json:"settings"`
+}
+
+// UnmetRequirement is a requirement that a server fails, with its reason and its remedy.
+type UnmetRequirement struct {
+	topology.Unmet
+	Why string `json:"why"`
+}
+
+// ActivityReading is the latest reading of a server's long statements and long open transactions.
+type ActivityReading struct {
+	topology.Activity
+	// LongMs is the age from which they are listed.
+	LongMs int64 `json:"longMs"`
+	// AgeMs is the age of the reading, nil when there is none. Problem says why there is no newer one.
+	AgeMs   *int64 `json:"ageMs"`
+	Problem string `json:"problem,omitempty"`
+}
+
+// Lag is for how long the master has had a transaction that a replica has not executed.
+type Lag struct {
+	Ms int64 `json:"ms"`
+	// AtLeast is true when the replica fell behind before the answering watcher started.
+	AtLeast bool `json:"atLeast,omitempty"`
+}
+
+// LagText returns the lag of one of the product's replicas for people, such as "42 s" or "unknown". An earlier release's watcher
+// gives only an upper bound.
+func (p Product) LagText(s Server) string {
+	masterUp := slices.ContainsFunc(p.Servers, func(s Server) bool { return s.Seat == topology.Master && s.Up })
+	switch {
+	case !masterUp || !s.Up || s.Behind == nil && s.LagMs == nil:
+		return "unknown"
+	case s.Behind == nil && *s.LagMs < 1000:
+		return Seconds(0)
+	case s.Behind == nil:
+		return "at most " + Seconds(*s.LagMs+999)
+	case s.Behind.AtLeast:
+		return "at least " + Seconds(s.Behind.Ms)
+	}
+	return Seconds(s.Behind.Ms)
+}
+
+// Seconds writes milliseconds in whole seconds, and a long time in minutes or hours.
+func Seconds(ms int64) string {
+	switch d := time.Duration(ms) * time.Millisecond; {
+	case d < 10*time.Minute:
+		return fmt.Sprintf("%d s", d/time.Second)
+	case d < 10*time.Hour:
+		return fmt.Sprintf("%d min", d/time.Minute)
+	default:
+		return fmt.Sprintf("%d h", d/time.Hour)
+	}
+}
+
+// Trends is the last hour of a server or a product, as the answering watcher saw it. A product has the commits of its master,
+// and the highest lag of those replicas in rotation that answer and have no SOURCE_DELAY.
+type Trends struct {
+	LagSeconds       Series `json:"lagSeconds"`
+	CommitsPerSecond Series `json:"commitsPerSecond"`
+}
+
+// Series is one value over time. Nil is unknown.
+type Series struct {
+	Current *float64 `json:"current"`
+	// Peaks has the highest value of each StepMs, the oldest first. The last one is the present step.
+	Peaks  []*float64 `json:"peaks"`
+	StepMs int64      `json:"stepMs"`
+}
+
+// ServerDetails returns what the watchers know of one server.
+func (c *Client) ServerDetails(ctx context.Context, product, server string) (ServerDetails, error) {
+	return get[ServerDetails](ctx, c, productPath(product, "servers/"+url.PathEscape(server)), nil)
+}
+
+// Trends returns a product's lag and commit rate over the last hour.
+func (c *Client) Trends(ctx context.Context, product string) (Trends, error) {
+	return get[Trends](ctx, c, productPath(product, "trends"), nil)
+}

@@ -1,0 +1,111 @@
+package control
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/trend"
+)
+
+// probeTooOld is the age from which a status probe no longer shows the present. Servers are probed every second.
+const probeTooOld = 5 * time.Second
+
+// ServerDetails returns a server's replication state, settings, long statements and last hour. Only the statements are read from
+// the server for it.
+func (s *Service) ServerDetails(ctx context.Context, product, name string) (api.ServerDetails, error) {
+	p, err := s.Product(product)
+	if err != nil {
+		return api.ServerDetails{}, err
+	}
+	live, err := s.watcher.Live(ctx, product, false)
+	if err != nil {
+		return api.ServerDetails{}, err
+	}
+	chain, now := live.Case.Chain, s.clock.Now()
+	at := slices.IndexFunc(chain.Servers, func(member topology.Server) bool { return member.Name == name })
+	if at < 0 {
+		return api.ServerDetails{}, noServer(chain, name)
+	}
+	servers := productOf(live, live.Case.Digest(), p.Open).Servers
+	s.trends.addLags(product, chain, servers, now)
+	out := api.ServerDetails{Product: product, Server: servers[at], Unmet: unmetAt(live.Case, name)}
+	facts, age := lastFacts(live.Case, name)
+	if facts != nil {
+		out.Probe = probeOf(facts, age)
+		out.Probe.Current = out.Server.Up && age <= probeTooOld
+	}
+	s.trends.with(product, func(c *trend.Chain) { out.Trends = trendsOf(c.Server(name), now) })
+	out.Activity = s.activityAt(ctx, out.Server.Server, whyNotReadActivity(out, facts, p.Open))
+	return out, nil
+}
+
+func noServer(chain topology.Chain, name string) error {
+	var names []string
+	for _, member := range chain.Servers {
+		names = append(names, member.Name)
+	}
+	return api.Errorf(api.NotFound, "%s has no server %q", chain.Product, name).WithHelp("there is %s", strings.Join(names, ", "))
+}
+
+// lastFacts returns the youngest facts that any watcher has of a server, and their age. Unlike the rules, it also takes facts from
+// before the last plan: they are all that is known of a master that died.
+func lastFacts(c topology.Case, name string) (facts *topology.Facts, age time.Duration) {
+	for _, view := range c.Views {
+		seen := view.Sightings[name]
+		if its := (seen.FactsAge + view.Age).Std(); seen.Facts != nil && (facts == nil || its < age) {
+			facts, age = seen.Facts, its
+		}
+	}
+	return facts, age
+}
+
+func probeOf(f *topology.Facts, age time.Duration) *api.Probe {
+	p := &api.Probe{AgeMs: age.Milliseconds(), Version: f.Version, UUID: f.UUID, ServerID: f.ServerID,
+		UptimeMs: f.Uptime.Std().Milliseconds(), Executed: f.Executed.String(), Purged: f.Purged.String(),
+		Unapplied: f.Held().Minus(f.Executed).String(), SemiSyncSource: f.Source, SemiSyncReplica: f.ReplicaSemiSync,
+		Settings: map[string]string{"read_only": onOrOff(f.ReadOnly), "super_read_only": onOrOff(f.SuperReadOnly),
+			"offline_mode": onOrOff(f.Offline)}}
+	maps.Copy(p.Settings, f.Settings)
+	if f.Link != nil {
+		p.Link, p.DelayMs = linkOf(f.Link), f.Link.Delay.Std().Milliseconds()
+	}
+	return p
+}
+
+func linkOf(link *topology.Link) *api.Link {
+	return &api.Link{SourceAddr: link.SourceAddr, IO: link.IO, SQL: link.SQL, SilenceMs: link.Silence.Std().Milliseconds(),
+		IOError: link.IOError, SQLError: link.SQLError}
+}
+
+func onOrOff(on bool) string {
+	if on {
+		return "ON"
+	}
+	return "OFF"
+}
+
+// unmetAt returns the requirements that a server failed when it was last seen: first those that cost it a role, then the advice.
+func unmetAt(c topology.Case, name string) []api.UnmetRequirement {
+	known := map[string]topology.Facts{}
+	for _, member := range c.Chain.Servers {
+		if facts, _ := lastFacts(c, member.Name); facts != nil {
+			known[member.Name] = *facts
+		}
+	}
+	fitness, out := c.Chain.Fitness(known), []api.UnmetRequirement{}
+	for _, u := range fitness.Unmet(name) {
+		out = append(out, api.UnmetRequirement{Unmet: u, Why: topology.RequirementNamed(u.Requirement).Why})
+	}
+	for _, r := range topology.Requirements {
+		if found, met, checked := fitness.Check(r, name); checked && !met && r.Bars|r.Weakens == 0 {
+			out = append(out, api.UnmetRequirement{Why: r.Why,
+				Unmet: topology.Unmet{Requirement: r.Name, Found: found, Mend: r.MendAt(c.Chain.Product, name)}})
+		}
+	}
+	return out
+}

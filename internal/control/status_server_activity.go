@@ -1,0 +1,66 @@
+package control
+
+import (
+	"context"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/memo"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// ActivityFunc reads the statements and transactions that have lasted for at least long at a server.
+type ActivityFunc func(ctx context.Context, server topology.Server, long time.Duration) (topology.Activity, error)
+
+// longFrom is the age from which a statement or a transaction is listed.
+const longFrom = 2 * time.Second
+
+// newActivityCache returns the readings that all viewers share. A read that timed out may leave its connection at the server, so
+// the next one comes much later.
+func newActivityCache() *memo.Cache[topology.Activity] {
+	return &memo.Cache[topology.Activity]{Every: 2 * time.Second, Retry: 30 * time.Second, Timeout: 3 * time.Second, Wait: time.Second}
+}
+
+// whyNotReadActivity says why a server must be spared one more connection now. It is empty when the server may be asked.
+func whyNotReadActivity(d api.ServerDetails, facts *topology.Facts, open *promote.Progress) string {
+	switch {
+	case !d.Server.Up:
+		return "the server does not answer"
+	case d.Probe == nil || !d.Probe.Current:
+		return "the server has not answered a status probe lately"
+	case open != nil && open.Plan.Kind.Promotes():
+		return "the master is being changed"
+	case facts.LoginsHeldBy != "":
+		return "logins wait for " + facts.LoginsHeldBy
+	case facts.ConnectionsFull:
+		return "max_connections is used up"
+	}
+	return ""
+}
+
+// activityAt returns the latest reading of a server's long sessions. It has a new one made, unless whyNot gives a reason.
+func (s *Service) activityAt(ctx context.Context, server topology.Server, whyNot string) api.ActivityReading {
+	if s.readActivity == nil {
+		whyNot = "this watcher has no connection for that"
+	}
+	var reading memo.Reading[topology.Activity]
+	if whyNot != "" {
+		reading = s.activity.Last(server.Addr())
+	} else {
+		reading = s.activity.Get(ctx, server.Addr(), func(ctx context.Context) (topology.Activity, error) {
+			return s.readActivity(ctx, server, longFrom)
+		})
+	}
+	out := api.ActivityReading{Activity: reading.Value, LongMs: longFrom.Milliseconds(), Problem: whyNot}
+	if out.Sessions == nil {
+		out.Sessions = []topology.LongSession{}
+	}
+	if !reading.At.IsZero() {
+		out.AgeMs = new(time.Since(reading.At).Milliseconds())
+	}
+	if whyNot == "" && reading.Err != nil {
+		out.Problem = reading.Err.Error()
+	}
+	return out
+}

@@ -1,0 +1,96 @@
+package control
+
+import (
+	"context"
+	"maps"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/trend"
+)
+
+// ViewFunc returns what this watcher's probes last saw of a product. It asks no server.
+type ViewFunc func(product string) topology.View
+
+// trends holds the last hour of every product, in memory only.
+type trends struct {
+	mu     sync.Mutex
+	chains map[string]*trend.Chain
+}
+
+// KeepTrends calls RecordTrends once a second until ctx ends. Every watcher runs it, so that a new leader has the last hour too.
+func (s *Service) KeepTrends(ctx context.Context, view ViewFunc) {
+	for retry.Sleep(ctx, time.Second) {
+		s.RecordTrends(view)
+	}
+}
+
+// RecordTrends adds the present lag and commit rate of every server to the last hour.
+func (s *Service) RecordTrends(view ViewFunc) {
+	products := s.watcher.State().Products
+	for name, p := range products {
+		seen, now := view(name), s.clock.Now()
+		s.trends.with(name, func(c *trend.Chain) { c.Record(p.Chain, seen, now) })
+	}
+	s.trends.mu.Lock()
+	defer s.trends.mu.Unlock()
+	maps.DeleteFunc(s.trends.chains, func(name string, _ *trend.Chain) bool { return products[name] == nil })
+}
+
+// with calls use with the records of a product, which it must not keep.
+func (t *trends) with(product string, use func(*trend.Chain)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.chains == nil {
+		t.chains = map[string]*trend.Chain{}
+	}
+	if t.chains[product] == nil {
+		t.chains[product] = &trend.Chain{}
+	}
+	use(t.chains[product])
+}
+
+// Trends returns a product's lag and commit rate over the last hour.
+func (s *Service) Trends(product string) (out api.Trends, err error) {
+	if _, err := s.Product(product); err != nil {
+		return out, err
+	}
+	now := s.clock.Now()
+	s.trends.with(product, func(c *trend.Chain) { out = trendsOf(c.Product(), now) })
+	return out, nil
+}
+
+// addLags sets Behind for the servers of a product. The lag of a server is unknown as soon as it or the master does not answer.
+func (t *trends) addLags(product string, chain topology.Chain, servers []api.Server, now time.Time) {
+	for _, s := range servers {
+		if s.Name == chain.Master() && !s.Up {
+			return
+		}
+	}
+	t.with(product, func(c *trend.Chain) {
+		for i, s := range servers {
+			if lag := c.Lag(s.Name, now); lag != nil && s.Up && s.Seat != topology.Master {
+				servers[i].Behind = &api.Lag{Ms: lag.Age.Milliseconds(), AtLeast: lag.AtLeast}
+			}
+		}
+	})
+}
+
+func trendsOf(t trend.Trend, now time.Time) api.Trends {
+	return api.Trends{LagSeconds: seriesOf(&t.Lag, now), CommitsPerSecond: seriesOf(&t.Commits, now)}
+}
+
+// seriesOf rounds the values to tenths, which is more exact than probes a second apart can tell.
+func seriesOf(s *trend.Series, now time.Time) api.Series {
+	out := api.Series{Current: s.Current(now), Peaks: s.Peaks(now), StepMs: trend.Step.Milliseconds()}
+	for _, value := range append([]*float64{out.Current}, out.Peaks...) {
+		if value != nil {
+			*value = math.Round(*value*10) / 10
+		}
+	}
+	return out
+}

@@ -1,0 +1,111 @@
+// Package memo shares the result of a slow read among all who ask for it.
+package memo
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+)
+
+// Cache runs at most one read at a time for each key, in the background, and only while somebody asks. Set its fields before use.
+type Cache[V any] struct {
+	// Every is the pause after a read, and Retry the pause after one that failed.
+	Every, Retry time.Duration
+	// Timeout limits a read. Wait limits how long Get waits for one.
+	Timeout, Wait time.Duration
+
+	mu      sync.Mutex
+	entries map[string]*entry[V]
+}
+
+// Reading is what is known of a key.
+type Reading[V any] struct {
+	// Value is the result of the latest read that succeeded, and At when that read began. At is zero when none did.
+	Value V
+	At    time.Time
+	// Err is the error of the latest read.
+	Err error
+}
+
+type entry[V any] struct {
+	Reading[V]
+	// ended is when the latest read ended, and asked when somebody last wanted the result.
+	ended, asked time.Time
+	// running is closed when the present read ends. It is nil between reads.
+	running chan struct{}
+	// awaited says that the present read began when there was no recent result.
+	awaited bool
+}
+
+const (
+	// patience is how late a read may begin before callers wait for it. Who asks every second waits only for the first.
+	patience = 2 * time.Second
+	// forgetAfter is how long a result is kept that nobody asks for.
+	forgetAfter = time.Hour
+)
+
+// Get returns what is known of key, and starts read if that is due. It waits for the read only when no other ended lately.
+func (c *Cache[V]) Get(ctx context.Context, key string, read func(context.Context) (V, error)) Reading[V] {
+	if running := c.refresh(ctx, key, read); running != nil {
+		select {
+		case <-running:
+		case <-time.After(c.Wait):
+		case <-ctx.Done():
+		}
+	}
+	return c.Last(key)
+}
+
+// refresh starts a read if one is due. It returns the channel of a read that is worth waiting for, or nil.
+func (c *Cache[V]) refresh(ctx context.Context, key string, read func(context.Context) (V, error)) <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	e := c.entries[key]
+	if e == nil {
+		if c.entries == nil {
+			c.entries = map[string]*entry[V]{}
+		}
+		maps.DeleteFunc(c.entries, func(_ string, old *entry[V]) bool { return now.Sub(old.asked) > forgetAfter })
+		e = &entry[V]{}
+		c.entries[key] = e
+	}
+	due := e.ended.Add(c.Every)
+	if e.Err != nil {
+		due = e.ended.Add(c.Retry)
+	}
+	if e.asked = now; e.running == nil && !now.Before(due) {
+		e.running, e.awaited = make(chan struct{}), now.Sub(due) > patience
+		go c.run(context.WithoutCancel(ctx), e, read) // others wait for it too
+	}
+	if e.awaited {
+		return e.running
+	}
+	return nil
+}
+
+func (c *Cache[V]) run(ctx context.Context, e *entry[V], read func(context.Context) (V, error)) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	began := time.Now()
+	value, err := read(ctx)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e.Err, e.ended = err, time.Now(); err == nil {
+		e.Value, e.At = value, began
+	}
+	close(e.running)
+	e.running = nil
+}
+
+// Last returns what is known of key, and starts no read.
+func (c *Cache[V]) Last(key string) Reading[V] {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e := c.entries[key]; e != nil {
+		e.asked = time.Now()
+		return e.Reading
+	}
+	return Reading[V]{}
+}

@@ -1,0 +1,111 @@
+package mysql
+
+import (
+	"context"
+	"database/sql/driver"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
+)
+
+func TestLongSessionsAreReadWithoutTheirLiterals(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs real MySQL servers")
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	chain, err := testenv.NewChain(ctx, testenv.Options{Relaxed: true, Config: testenv.RecordSessions,
+		Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}, {Name: "b", Seat: testenv.Candidate, Source: "a"}}})
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
+	master, replica := chain.Server("a"), chain.Server("b")
+	for _, statement := range mysqltest.GrantsAt(master) {
+		require.NoError(t, master.Exec(ctx, statement))
+	}
+	executed, err := master.Executed(ctx)
+	require.NoError(t, err)
+	require.NoError(t, replica.AwaitApplied(ctx, executed))
+	login := conn.Login{Addr: master.Addr(), Account: credentials.Probe, Timeout: time.Minute}
+	// begin runs statements in a new session, the last one in the background.
+	begin := func(statements ...string) (id uint64) {
+		cn, err := master.DB().Conn(ctx)
+		require.NoError(t, err)
+		require.NoError(t, cn.QueryRowContext(ctx, sessionIDSQL).Scan(&id))
+		for _, statement := range statements[:len(statements)-1] {
+			_, err := cn.ExecContext(ctx, statement)
+			require.NoError(t, err)
+		}
+		go func() { _, _ = cn.ExecContext(ctx, statements[len(statements)-1]) }()
+		t.Cleanup(func() {
+			_ = master.Exec(context.Background(), fmt.Sprintf(killSQL, id))
+			_ = cn.Raw(func(any) error { return driver.ErrBadConn }) // the pool must not keep it
+			_ = cn.Close()
+		})
+		return id
+	}
+	running := begin(`SELECT SLEEP(600), 'secret', "secret", 4111111111111111, x'736563726574', _binary'` + "\xff" + `' /* secret */`)
+	prepared := begin(`PREPARE p FROM 'SELECT SLEEP(600), "secret"'`, "EXECUTE p")
+	wide := begin("SELECT SLEEP(600)" + strings.Repeat(", 1 AS `<b>ä`", 200))
+	idle := begin("BEGIN", "SELECT 'secret' FROM mysql.db FOR SHARE")
+	begin("DO 1")
+
+	var read topology.Activity
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		var err error
+		read, err = ReadActivity(ctx, login, time.Second)
+		require.NoError(t, err)
+		assert.Len(t, read.Sessions, 4, "neither idle sessions nor dump threads")
+	}, 30*time.Second, 100*time.Millisecond)
+	byID := map[uint64]topology.LongSession{}
+	for _, s := range read.Sessions {
+		byID[s.ID] = s
+	}
+	assert.Contains(t, byID[running].Statement, "SELECT `SLEEP` (?)")
+	assert.Equal(t, []string{"root", "User sleep"}, []string{byID[running].User, byID[running].State})
+	assert.GreaterOrEqual(t, *byID[running].StatementMs, int64(1000))
+	assert.NotEmpty(t, byID[prepared].Statement)
+	assert.Len(t, []rune(byID[wide].Statement), maxStatement)
+	assert.Nil(t, byID[idle].StatementMs)
+	assert.GreaterOrEqual(t, *byID[idle].TransactionMs, int64(1000))
+	assert.Contains(t, byID[idle].Statement, "FOR SHARE")
+	all, err := json.Marshal(read)
+	require.NoError(t, err)
+	assert.NotRegexp(t, "secret|4111|7365", string(all))
+	assert.Empty(t, read.Missing)
+
+	atReplica, err := ReadActivity(ctx, conn.Login{Addr: replica.Addr(), Account: credentials.Probe, Timeout: time.Minute}, time.Second)
+	require.NoError(t, err)
+	assert.Empty(t, atReplica.Sessions, "replication threads that wait")
+
+	const consumer = "UPDATE performance_schema.setup_consumers SET ENABLED = '%s' WHERE NAME IN ('events_statements_current')"
+	require.NoError(t, master.Exec(ctx, fmt.Sprintf(consumer, "NO")))
+	for i := range maxSessions {
+		literal := []string{`'secret'`, `"secret"`, "4111", "-.4111", "0x7365", "1 /* secret */", "1 # secret", "_binary'\xff secret'"}[i%8]
+		begin("/* secret */ SELECT " + literal + " AS a1, SLEEP(600)")
+	}
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		read, err = ReadActivity(ctx, login, 0)
+		require.NoError(t, err)
+		require.True(t, read.More)
+	}, 30*time.Second, 100*time.Millisecond)
+	assert.Len(t, read.Sessions, maxSessions)
+	for _, s := range read.Sessions {
+		assert.NotRegexp(t, "secret|4111|7365", s.Statement)
+	}
+	assert.Contains(t, read.Sessions[maxSessions-1].Statement, "SELECT")
+	assert.Equal(t, []string{"whole statements or transactions: " + fmt.Sprintf(consumer, "YES")}, read.Missing)
+
+	login.Account = mysqltest.Accounts.Replication
+	_, err = ReadActivity(ctx, login, time.Second)
+	assert.ErrorContains(t, err, "GRANT SELECT ON performance_schema.* TO 'fd_repl'@'%'")
+}

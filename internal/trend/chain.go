@@ -1,0 +1,118 @@
+// Package trend derives replication lag and commit rate from one watcher's status probes, and keeps the last hour of both.
+// All times are those of that watcher, so the servers' clocks need not agree.
+package trend
+
+import (
+	"maps"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// tooOld is the age from which a status probe says nothing about the present. Servers are probed every second.
+const tooOld = 5 * time.Second
+
+// Chain is the last hour of one product. The zero value is empty.
+type Chain struct {
+	commits commitLog
+	servers map[string]*server
+	whole   Trend
+}
+
+// Trend is the last hour of a server or a product: the lag in seconds, and the transactions per second.
+type Trend struct{ Lag, Commits Series }
+
+type server struct {
+	Trend
+	meter rateMeter
+	lag   *Lag // of the latest record, nil when unknown
+}
+
+// probe is the result of a status probe, and when it began.
+type probe struct {
+	*topology.Facts
+	at time.Time
+}
+
+// Record adds what the watcher sees now. It is to be called about once a second.
+func (c *Chain) Record(chain topology.Chain, view topology.View, now time.Time) {
+	probes := currentProbes(view, now)
+	master, masterAnswers := probes[chain.Master()]
+	if masterAnswers {
+		c.commits.add(master, view)
+	}
+	c.keepOnly(chain)
+	var highest, commits reading
+	for _, member := range chain.Servers {
+		s := c.servers[member.Name]
+		p, answers := probes[member.Name]
+		var lag, rate reading
+		s.lag = nil
+		if answers {
+			rate = s.meter.measure(member, p)
+		}
+		if member.Seat == topology.Master {
+			commits = rate
+		} else if answers && masterAnswers {
+			s.lag = c.commits.lagOf(p)
+		}
+		if s.lag != nil {
+			lag = reading{s.lag.Age.Seconds(), true}
+			delayed := p.Link != nil && p.Link.Delay > 0
+			if member.Standing == topology.In && !delayed {
+				highest = reading{max(highest.value, lag.value), true}
+			}
+		}
+		s.Lag.add(lag, now)
+		s.Commits.add(rate, now)
+	}
+	c.whole.Lag.add(highest, now)
+	c.whole.Commits.add(commits, now)
+}
+
+// currentProbes returns the latest probe of each server that answers, by name.
+func currentProbes(view topology.View, now time.Time) map[string]probe {
+	probes := make(map[string]probe, len(view.Sightings))
+	for name, s := range view.Sightings {
+		if age := (s.FactsAge + view.Age).Std(); s.Contact == topology.Answered && s.Facts != nil && age <= tooOld {
+			probes[name] = probe{s.Facts, now.Add(-age)}
+		}
+	}
+	return probes
+}
+
+// keepOnly makes the recorded servers those of the chain.
+func (c *Chain) keepOnly(chain topology.Chain) {
+	if c.servers == nil {
+		c.servers = map[string]*server{}
+	}
+	maps.DeleteFunc(c.servers, func(name string, _ *server) bool {
+		_, stays := chain.Server(name)
+		return !stays
+	})
+	for _, member := range chain.Servers {
+		if c.servers[member.Name] == nil {
+			c.servers[member.Name] = &server{}
+		}
+	}
+}
+
+// Product returns the commits of whichever server was the master, and the highest lag of the replicas in rotation. Replicas with
+// SOURCE_DELAY are left out, because their lag would hide that of the others.
+func (c *Chain) Product() Trend { return c.whole }
+
+// Server returns the last hour of the named server. It is empty for a server that was never recorded.
+func (c *Chain) Server(name string) Trend {
+	if s := c.servers[name]; s != nil {
+		return s.Trend
+	}
+	return Trend{}
+}
+
+// Lag returns the present lag of the named replica, nil when it is unknown.
+func (c *Chain) Lag(name string, now time.Time) *Lag {
+	if s := c.servers[name]; s != nil && s.Lag.Current(now) != nil {
+		return s.lag
+	}
+	return nil
+}

@@ -1,0 +1,92 @@
+package trend
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Lag is for how long the master has had a transaction that a replica has not executed. Unlike Seconds_Behind_Source, it also
+// grows while a replication thread is stopped.
+type Lag struct {
+	Age time.Duration
+	// AtLeast says that the replica lacks transactions from before the records begin.
+	AtLeast bool
+}
+
+// commitLog holds the master's GTID set at the times when it was seen to grow, the oldest first.
+type commitLog []mark
+
+type mark struct {
+	at       time.Time
+	executed topology.GTIDSet
+}
+
+// maxMarks bounds a commitLog.
+const maxMarks = 64
+
+// add notes the master's set. view tells which marks the replicas still need.
+func (l *commitLog) add(master probe, view topology.View) {
+	marks := *l
+	for len(marks) > 0 && !master.Executed.Contains(marks[len(marks)-1].executed) { // a failover or a restore took them back
+		marks = marks[:len(marks)-1]
+	}
+	if len(marks) == 0 || !marks[len(marks)-1].executed.Contains(master.Executed) {
+		marks = append(marks, mark{master.at, master.Executed})
+	}
+	if len(marks) > maxMarks {
+		var needed []int
+		for _, s := range view.Sightings {
+			if s.Facts != nil {
+				needed = append(needed, marks.firstMissing(s.Facts.Executed))
+			}
+		}
+		i := marks.leastUseful(needed)
+		marks = slices.Delete(marks, i, i+1)
+	}
+	*l = marks
+}
+
+// firstMissing returns the index of the oldest mark that executed does not contain, or the number of marks.
+func (l commitLog) firstMissing(executed topology.GTIDSet) int {
+	i := len(l)
+	for i > 0 && !executed.Contains(l[i-1].executed) {
+		i--
+	}
+	return i
+}
+
+// leastUseful returns the mark whose loss makes the smallest relative error: old marks may be further apart than new ones. The
+// needed ones stay, so that the lag of a stopped replica is exact.
+func (l commitLog) leastUseful(needed []int) int {
+	found, least := 1, math.Inf(1)
+	newest := l[len(l)-1].at
+	for i := 1; i < len(l)-1; i++ {
+		loss := l[i+1].at.Sub(l[i-1].at).Seconds() / (newest.Sub(l[i].at).Seconds() + 1)
+		if loss < least && !slices.Contains(needed, i) {
+			found, least = i, loss
+		}
+	}
+	return found
+}
+
+// lagOf returns the lag of a replica when it was probed, nil when that is unknown.
+func (l commitLog) lagOf(replica probe) *Lag {
+	if replica.Clone != nil && replica.Clone.Emptied {
+		return nil
+	}
+	i := l.firstMissing(replica.Executed)
+	if i == len(l) {
+		return &Lag{}
+	}
+	lag := Lag{Age: max(replica.at.Sub(l[i].at), 0), AtLeast: i == 0}
+	if replica.Link != nil { // the applier knows of older commits, and knows their time more exactly
+		lag.Age = max(lag.Age, replica.Link.Behind.Std())
+	}
+	if lag.AtLeast && lag.Age < time.Second {
+		return nil
+	}
+	return &lag
+}
