@@ -54,8 +54,8 @@ var looks = []browser.Look{{Scheme: "light", Width: 1280, Height: 900}, {Scheme:
 // samplePages has one page of each kind.
 var samplePages = map[string]string{
 	"fleet": "/", "found": "/?q=shop", "machines": "/machines", "healthy": "/products/accounts", "needs-you": "/products/payments",
-	"under-way": "/products/shop",
-	"history":   "/history", "copies": "/copies", "config": "/config", "web-servers": "/web-servers", "watchers": "/watchers",
+	"under-way": "/products/shop", "server": "/products/accounts/servers/accounts-3", "dead": "/products/payments/servers/payments-1",
+	"history": "/history", "copies": "/copies", "config": "/config", "web-servers": "/web-servers", "watchers": "/watchers",
 	"switchover": "/products/accounts/switchover", "failover": "/products/payments/failover", "pause": "/products/accounts/pause",
 	"recovery": "/plans/2", "brake": "/brake", "explanation": "/products/payments/explanation", "nothing": "/products/none",
 }

@@ -23,6 +23,7 @@ type drawing struct {
 type node struct {
 	X, Y         int
 	Name, Detail string
+	Address      string // of its page
 	// Zone is the class of the band at its foot, which has ZoneName on it. State is the class of the box.
 	Zone, ZoneName, State string
 	Master                bool
@@ -42,7 +43,7 @@ const (
 var seatOrder = []topology.Seat{topology.Master, topology.Candidate, topology.Slave, topology.Dump}
 
 // draw lays a chain out: replicas stand to the right of their source, one below the other.
-func draw(servers []api.Server, zones []string) drawing {
+func draw(product string, servers []api.Server, zones []string) drawing {
 	var d drawing
 	var words []string
 	placed := map[string]bool{}
@@ -53,7 +54,8 @@ func draw(servers []api.Server, zones []string) drawing {
 		state := stateOf(s)
 		x, y := column*(nodeWidth+gapX)+1, row*(nodeHeight+gapY)+1
 		d.Width, d.Height = max(d.Width, x+nodeWidth+1), max(d.Height, y+nodeHeight+1)
-		d.Nodes = append(d.Nodes, node{X: x, Y: y, Name: console.Cut(s.Name, nameRunes), Detail: string(s.Seat),
+		d.Nodes = append(d.Nodes, node{X: x, Y: y, Address: serverURL(product, s.Name),
+			Name: console.Cut(s.Name, nameRunes), Detail: detailOf(s),
 			Zone: zoneClass(s.Zone, zones), ZoneName: console.Cut(s.Zone, detailRunes), State: state.Class, Master: s.Seat == topology.Master})
 		words = append(words, fmt.Sprintf("%s %s: %s", s.Seat, s.Name, state.Word))
 		first := true
@@ -87,6 +89,14 @@ func draw(servers []api.Server, zones []string) drawing {
 	}
 	d.Text = strings.Join(words, ", ")
 	return d
+}
+
+// detailOf is the second line of a box: the seat, and the lag if there is any.
+func detailOf(s api.Server) string {
+	if s.Behind == nil || s.Behind.Ms < 1000 {
+		return string(s.Seat)
+	}
+	return string(s.Seat) + " · " + api.Seconds(s.Behind.Ms)
 }
 
 func inOrder(servers []api.Server) []api.Server {

@@ -18,7 +18,7 @@ func server(name string, seat topology.Seat, zone, source string) api.Server {
 }
 
 func TestReplicasStandBehindTheirSource(t *testing.T) {
-	d := draw([]api.Server{server("dump", topology.Dump, "c", "m"), server("m", topology.Master, "a", ""),
+	d := draw("shop", []api.Server{server("dump", topology.Dump, "c", "m"), server("m", topology.Master, "a", ""),
 		server("s2", topology.Slave, "c", "c"),
 		server("c", topology.Candidate, "b", "m"), server("s1", topology.Slave, "", "c")}, []string{"", "a", "b", "c"})
 	at := map[string][2]int{}
@@ -34,7 +34,7 @@ func TestReplicasStandBehindTheirSource(t *testing.T) {
 }
 
 func TestEveryServerIsDrawnOnce(t *testing.T) {
-	d := draw([]api.Server{server("m", topology.Master, "a", ""), server("lost", topology.Slave, "a", "gone"),
+	d := draw("shop", []api.Server{server("m", topology.Master, "a", ""), server("lost", topology.Slave, "a", "gone"),
 		server("one", topology.Slave, "a", "two"), server("two", topology.Slave, "a", "one")}, []string{"a"})
 	assert.Len(t, d.Nodes, 4)
 }

@@ -78,7 +78,7 @@ func fleetParts(v *visit) []part {
 		id := idOf("p", p.Name)
 		parts = append(parts, part{id: id, template: "tile", view: func() any {
 			t := tile{ID: id, Name: p.Name, Mode: modeOf(p.Product), judgement: p.judgement, Rank: p.rank(),
-				Chain: draw(p.Servers, v.now.zones)}
+				Chain: draw(p.Name, p.Servers, v.now.zones)}
 			if p.Level == needsYou || p.failedOver() || p.Level == acting && !p.writable() {
 				t.Wide, t.Answers = true, answersOf(p.Summary, v.now.at)
 			}

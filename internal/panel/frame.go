@@ -31,7 +31,7 @@ type frame struct {
 func (v *visit) frame(one page, pieces []piece, body string) frame {
 	title := one.title
 	if p, known := v.product(); known {
-		title = strings.TrimSuffix(p.Name+": "+title, ": ")
+		title = strings.TrimSuffix(strings.TrimSpace(p.Name+" "+v.PathValue("server"))+": "+title, ": ")
 	}
 	return frame{Title: title, Nav: navigation(one.path), Person: v.person, Parts: content{pieces: pieces},
 		Stream: liveURL(v.Request, one, v.now, pieces, v.hub.boot), Updates: len(pieces) > len(v.frameParts()),

@@ -33,8 +33,9 @@ type Config struct {
 // panel serves the pages.
 type panel struct {
 	Config
-	hub   *hub
-	parts *rendered
+	hub      *hub
+	parts    *rendered
+	readings readings
 }
 
 // page is one page of the panel.
@@ -64,6 +65,7 @@ func pages() []page {
 		{path: "/web-servers", template: "followers", title: "Web servers", nav: "Web servers", view: followersView},
 		{path: "/watchers", template: "watchers", title: "Watchers", nav: "Watchers", parts: watchersParts, view: watchersView},
 		brakePage,
+		serverPage,
 		{path: "/products/{product}/explanation", template: "explanation", title: "Why", view: explanationView},
 	}
 	for _, o := range orders {
@@ -88,7 +90,7 @@ func New(cfg Config) http.Handler {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
-	p := &panel{Config: cfg, hub: newHub(cfg), parts: newRendered()}
+	p := &panel{Config: cfg, hub: newHub(cfg), parts: newRendered(), readings: newReadings()}
 	mux := http.NewServeMux()
 	for _, one := range pages() {
 		mux.Handle("GET "+one.path, gzhttp.GzipHandler(p.serve(one)))

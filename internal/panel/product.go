@@ -59,6 +59,8 @@ type serverRow struct {
 	Acks                                       bool
 	Promote                                    topology.Preference
 	Lag                                        *int64
+	// Behind is the lag in seconds, empty for the master.
+	Behind string
 }
 
 func productParts(v *visit) []part {
@@ -70,6 +72,7 @@ func productParts(v *visit) []part {
 		{id: "verdict", template: "verdict", audience: p.Name, view: func() any { return verdictOf(p, v.now.at) }},
 		{id: "plan", template: "plan", audience: p.Name, view: func() any { return planOf(p.Open, p.Waiting, p.Underway) }},
 		{id: "chain", template: "chain", audience: p.Name, view: func() any { return chainOf(p.Product, v.now.zones) }},
+		productGraphs(v, p),
 		{id: "why", template: "why", audience: p.Name, view: func() any { return whyOf(p) }},
 		{id: "orders", template: "orders", audience: p.Name + " " + string(v.person.Role), view: func() any { return buttons(v, p) }},
 	}
@@ -86,7 +89,8 @@ func verdictOf(p product, now time.Time) verdictView {
 }
 
 func chainOf(p api.Product, zones []string) chainView {
-	out := chainView{Chain: draw(p.Servers, zones), Protected: p.Protected, ProtectedWhy: p.ProtectedWhy, Acks: p.Acks, Ackers: p.Ackers,
+	out := chainView{Chain: draw(p.Name, p.Servers, zones), Protected: p.Protected, ProtectedWhy: p.ProtectedWhy, Acks: p.Acks,
+		Ackers:     p.Ackers,
 		NoFailover: p.NoFailover, Versions: p.Versions, Epoch: p.Epoch, Last: p.Last,
 		Cautions: cautions(p), Product: p.Name, Compared: p.Verification}
 	out.Promise = console.Promise(p.Promise)
@@ -101,6 +105,9 @@ func chainOf(p api.Product, zones []string) chainView {
 		row := serverRow{Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
 			State: stateOf(s), Acks: s.Acker, Lag: s.Lag}
 		row.Promote = s.Promote
+		if s.Seat != topology.Master {
+			row.Behind = p.LagText(s)
+		}
 		if s.Facts != nil {
 			row.Version = s.Facts.Version
 		}
@@ -153,8 +160,8 @@ type seen struct {
 }
 
 type seenRow struct {
-	Server string
-	Cells  []seenCell
+	Server, Address string
+	Cells           []seenCell
 }
 
 type seenCell struct{ Watcher, Class, Word string }
@@ -175,11 +182,11 @@ func explanationView(v *visit) (any, error) {
 	if e.Plan != nil {
 		out.Steps = stepsOf(promote.Progress{Plan: *e.Plan})
 	}
-	out.Seen = seenBy(e.Views)
+	out.Seen = seenBy(v.PathValue("product"), e.Views)
 	return out, nil
 }
 
-func seenBy(views []topology.View) seen {
+func seenBy(product string, views []topology.View) seen {
 	var out seen
 	names := map[string]bool{}
 	for _, v := range views {
@@ -189,7 +196,7 @@ func seenBy(views []topology.View) seen {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		row := seenRow{Server: name}
+		row := seenRow{Server: name, Address: serverURL(product, name)}
 		for _, v := range views {
 			cell := seenCell{Watcher: v.Watcher, Class: "away"}
 			switch s := v.Sightings[name]; {

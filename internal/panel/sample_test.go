@@ -41,6 +41,7 @@ func sampleWorld(t *testing.T) *world {
 		b.Step("warehouse", "", ms)
 	}
 	see("warehouse", promotedViews("warehouse"))
+	w.recordHour()
 	return w
 }
 

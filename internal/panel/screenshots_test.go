@@ -27,6 +27,7 @@ var pictures = []struct {
 	{"fleet", "/", byDay},
 	{"product", "/products/payments", byDay},
 	{"switchover", "/products/accounts/switchover", byDay},
+	{"server", "/products/accounts/servers/accounts-3", byDay},
 	{"product-phone", "/products/payments", atNight},
 }
 

@@ -11,6 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 )
 
@@ -26,6 +27,8 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"sentence":   func(s string) template.HTML { return text(sentence(s)) },
 	"capital":    capital,
 	"product":    productURL,
+	"server":     serverURL,
+	"seconds":    api.Seconds,
 	"count":      count[int],
 	"ago":        func(seconds int64) string { return count(seconds, "second", "seconds") + " ago" },
 	"clock":      clock,

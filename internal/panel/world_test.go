@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel/login"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -24,6 +25,7 @@ import (
 type world struct {
 	t       *testing.T
 	backend *apitest.Backend
+	control *control.Service
 	watcher *httptest.Server
 	panel   *httptest.Server
 	person  login.Person
@@ -42,8 +44,9 @@ func newWorld(t *testing.T, products ...string) *world {
 	for _, name := range products {
 		b.AddShop(name)
 	}
-	w := worldOf(t, apitest.NewHandler(b, apitest.Options{Now: b.Now}))
-	w.backend, w.ahead = b, time.Until(b.Now())
+	service := apitest.NewService(b, apitest.Options{Now: b.Now, Activity: sampleActivity})
+	w := worldOf(t, apitest.NewHandler(b, apitest.Options{Now: b.Now, Control: service}))
+	w.backend, w.control, w.ahead = b, service, time.Until(b.Now())
 	return w
 }
 

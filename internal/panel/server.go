@@ -1,0 +1,266 @@
+package panel
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// serverPage shows one server of a product.
+var serverPage = page{path: "/products/{product}/servers/{server}", template: "server", parts: serverParts,
+	view: func(v *visit) (any, error) {
+		p, _, known := v.server()
+		if !known {
+			return nil, api.Errorf(api.NotFound, "%s has no server %q.", p.Name, v.PathValue("server"))
+		}
+		return p.Name, nil
+	}}
+
+// serverURL is the address of a server's page.
+func serverURL(product, server string) string {
+	return productURL(product, "servers", url.PathEscape(server))
+}
+
+// server is the one that the page is about, if there is one and the person may see it.
+func (v *visit) server() (product, api.Server, bool) {
+	p, _ := v.product()
+	at := slices.IndexFunc(p.Servers, func(s api.Server) bool { return s.Name == v.PathValue("server") })
+	if at < 0 {
+		return p, api.Server{}, false
+	}
+	return p, p.Servers[at], true
+}
+
+func serverParts(v *visit) []part {
+	p, s, known := v.server()
+	if !known {
+		return nil
+	}
+	r := v.detailsOf(p.Name, s.Name)
+	d, problem, since := r.Value, whyNotCurrent(r, "server details"), time.Since(r.At).Milliseconds()
+	current := problem == "" && s.Up && d.Probe != nil && d.Probe.Current
+	one := func(name string, view func() any) part {
+		return part{id: name, template: name, audience: serverURL(p.Name, s.Name), view: view}
+	}
+	orders := one("server-orders", func() any { return serverButtons(v, p, s) })
+	orders.audience += " " + string(v.person.Role)
+	return []part{
+		one("server-head", func() any { return serverHeadOf(p, s, v.now.zones) }),
+		one("server-age", func() any { return serverNotice(s, d.Probe, problem, since) }),
+		one("graphs", func() any { return serverGraphs(s, d.Trends, problem) }),
+		one("server-unmet", func() any { return d.Unmet }),
+		one("server-replication", func() any { return replicationOf(p, s, d.Probe, current) }),
+		one("server-gtids", func() any { return gtidsOf(d.Probe) }),
+		one("server-sessions", func() any { return sessionsOf(d.Activity, !r.At.IsZero(), current, since) }),
+		one("server-settings", func() any { return settingsOf(d.Probe) }),
+		orders,
+	}
+}
+
+// serverHead is what the status says of a server, so it is there whichever release leads.
+type serverHead struct {
+	Product, Name, Addr, Seat, Zone, ZoneClass string
+	State                                      serverState
+	// Lag is empty for the master. Missing is how many transactions it has not executed.
+	Lag     string
+	Missing int64
+	// Class is that of the box. Level and Verdict are the product's.
+	Class, Verdict string
+	Level          level
+}
+
+func serverHeadOf(p product, s api.Server, zones []string) serverHead {
+	out := serverHead{Product: p.Name, Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
+		State: stateOf(s), Level: p.Level, Verdict: p.First()}
+	out.Class = map[string]string{"up": "healthy", "busy": "acting", "away": "risk", "down": "needs"}[out.State.Class]
+	if s.Seat != topology.Master {
+		out.Lag = p.LagText(s)
+	}
+	if s.Lag != nil && s.Up {
+		out.Missing = *s.Lag
+	}
+	return out
+}
+
+// serverNotice says that the details are missing or old, and how old. since is the age of the watchers' answer in milliseconds.
+func serverNotice(s api.Server, probe *api.Probe, problem string, since int64) string {
+	switch {
+	case problem != "":
+		return problem
+	case probe == nil:
+		return fmt.Sprintf("%s has not answered a status probe since the watchers started, so nothing more is known of it.", s.Name)
+	case !s.Up:
+		return fmt.Sprintf("%s does not answer. This page shows how it was %s ago.", s.Name, api.Seconds(probe.AgeMs+since))
+	case !probe.Current:
+		return fmt.Sprintf("%s answers pings, but no status probe. This page shows how it was %s ago.", s.Name, api.Seconds(probe.AgeMs+since))
+	}
+	return ""
+}
+
+// serverGraphs leaves out the lag of a master that was no replica in the last hour.
+func serverGraphs(s api.Server, t api.Trends, problem string) graphsView {
+	out := graphsOf(t, "Replication lag", "Commits", problem)
+	out.Problem = "" // the notice has it
+	if s.Seat == topology.Master && len(out.Graphs) > 0 && out.Graphs[0].Line == "" {
+		out.Graphs = out.Graphs[1:]
+	}
+	return out
+}
+
+// replicationView is a server's place in the chain.
+type replicationView struct {
+	Product string
+	// Source is the server that Link leads to, empty when that is outside the chain. Replicas are those that should follow this one.
+	Source   string
+	Replicas []string
+	Link     *linkView
+	SemiSync string
+	Current  bool
+}
+
+// linkView is a replication link. Silence and Delay are empty unless they are worth a word.
+type linkView struct {
+	SourceAddr, Silence, Delay string
+	Threads                    []threadView
+}
+
+type threadView struct{ Name, Class, Word, Error string }
+
+// notableSilence is the time from which the page says that a replica has not heard its source.
+const notableSilence = 3 * time.Second
+
+func replicationOf(p product, s api.Server, probe *api.Probe, current bool) *replicationView {
+	if probe == nil {
+		return nil
+	}
+	out := &replicationView{Product: p.Name, SemiSync: semiSyncOf(s, probe), Current: current}
+	link := probe.Link
+	for _, other := range inOrder(p.Servers) {
+		if other.Source == s.Name {
+			out.Replicas = append(out.Replicas, other.Name)
+		}
+		if link != nil && link.SourceAddr == other.Addr() {
+			out.Source = other.Name
+		}
+	}
+	if link == nil {
+		return out
+	}
+	out.Link = &linkView{SourceAddr: link.SourceAddr, Threads: []threadView{
+		threadOf("IO thread", link.IO, link.IOError, current), threadOf("SQL thread", link.SQL, link.SQLError, current)}}
+	if link.SilenceMs >= notableSilence.Milliseconds() {
+		out.Link.Silence = api.Seconds(link.SilenceMs)
+	}
+	if probe.DelayMs > 0 {
+		out.Link.Delay = api.Seconds(probe.DelayMs)
+	}
+	return out
+}
+
+func threadOf(name string, state topology.ThreadState, failure string, current bool) threadView {
+	out := threadView{Name: name, Class: "down", Word: "stopped", Error: failure}
+	switch state {
+	case topology.On:
+		out.Class, out.Word = "up", "running"
+	case topology.Connecting:
+		out.Class, out.Word = "away", "connecting"
+	}
+	if !current {
+		out.Class, out.Word = "", "was "+out.Word
+	}
+	return out
+}
+
+func semiSyncOf(s api.Server, probe *api.Probe) string {
+	switch source := probe.SemiSyncSource; {
+	case source.Enabled && source.On:
+		text := fmt.Sprintf("Source: each commit waits for %s, from %s.", count(max(source.Acks, 1), "acknowledgement", "acknowledgements"),
+			count(source.Clients, "connected semi-sync replica", "connected semi-sync replicas"))
+		if source.Waiting > 0 {
+			text += fmt.Sprintf(" %s.", count(source.Waiting, "commit is waiting", "commits are waiting"))
+		}
+		return text
+	case source.Enabled:
+		return "Source: enabled, but it fell back to asynchronous replication."
+	case probe.SemiSyncReplica && s.Acker:
+		return "Replica: enabled, and it is an acker of the master."
+	case probe.SemiSyncReplica:
+		return "Replica: enabled, but it is no acker of the master."
+	}
+	return "Off."
+}
+
+// gtidsView has the sets of a server apart from the rest, because they change with each commit.
+type gtidsView struct{ Executed, Unapplied, Purged string }
+
+func gtidsOf(probe *api.Probe) *gtidsView {
+	if probe == nil {
+		return nil
+	}
+	return &gtidsView{probe.Executed, probe.Unapplied, probe.Purged}
+}
+
+type settingsView struct {
+	Version, UUID, Uptime string
+	ServerID              uint32
+	Variables             map[string]string
+}
+
+func settingsOf(probe *api.Probe) *settingsView {
+	if probe == nil {
+		return nil
+	}
+	return &settingsView{Version: probe.Version, UUID: probe.UUID, ServerID: probe.ServerID, Uptime: api.Seconds(probe.UptimeMs),
+		Variables: probe.Settings}
+}
+
+// sessionsView is the long statements and transactions of a server.
+type sessionsView struct {
+	api.ActivityReading
+	// Age is that of the reading, empty when it is current. Read is false when there is none.
+	Age  string
+	Read bool
+}
+
+// sessionsTooOld is the age from which the page says how old the list of sessions is.
+const sessionsTooOld = 8 * time.Second
+
+func sessionsOf(a api.ActivityReading, answered, current bool, since int64) *sessionsView {
+	if !answered {
+		return nil
+	}
+	out := &sessionsView{ActivityReading: a, Read: a.AgeMs != nil}
+	if out.Read && (!current || a.Problem != "" || *a.AgeMs+since > sessionsTooOld.Milliseconds()) {
+		out.Age = api.Seconds(*a.AgeMs + since)
+	}
+	out.AgeMs = nil // else the part would be sent anew each second
+	return out
+}
+
+// serverOrderTitles are the titles of the orders on a server's page. %s is the server.
+var serverOrderTitles = map[string]string{"switchover": "Switch over to %s", "failover": "Fail over to %s", "rebuild": "Rebuild %s",
+	"dead": "Declare %s dead", "maintenance": "Start maintenance of %s", "end-maintenance": "End maintenance of %s",
+	"raise": "Make %s the candidate"}
+
+// serverButtons are the orders that the person may give and that fit this server now. Those of the master move its writes away.
+func serverButtons(v *visit, p product, s api.Server) (out []button) {
+	for _, o := range orders {
+		if o.servers == nil || !v.person.May(o.role, p.Name) || o.against(p) != "" {
+			continue
+		}
+		promotes := o.name == "switchover" || o.name == "failover"
+		fits := slices.ContainsFunc(o.servers(p), func(one api.Server) bool { return one.Name == s.Name })
+		switch address := productURL(p.Name, o.name); {
+		case promotes && s.Seat == topology.Master:
+			out = append(out, button{Title: o.title + " to another server", About: o.about, Address: address})
+		case fits && (!promotes || s.Up):
+			out = append(out, button{Title: fmt.Sprintf(serverOrderTitles[o.name], s.Name), About: o.about,
+				Address: address + "?server=" + url.QueryEscape(s.Name)})
+		}
+	}
+	return out
+}

@@ -1,0 +1,33 @@
+package panel
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/test/apitest"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+func TestAServersPageInABrowser(t *testing.T) {
+	w := newWorld(t, "shop")
+	w.recordHour()
+	b := openSite(t, w)
+	b.Click(`.tile a[href="/products/shop/servers/db3"]`)
+	b.Sees("highest 55 s")
+	b.Sees("Running for 214 s")
+	b.Holds(`document.title.startsWith('shop db3')`)
+	b.Holds(`[...document.querySelectorAll('.graph .line')].filter(line => line.getBoundingClientRect().height > 20).length === 2`)
+
+	w.backend.See("shop", viewsWith("db3", func(f *topology.Facts) {
+		f.Link.SQL, f.Link.SQLError, f.Settings = topology.Off, "error 1032: no such row", map[string]string{"sync_binlog": "0"}
+	})...)
+	b.Sees("SET PERSIST sync_binlog = 1")
+	accessible(t, b.Browser, "a server with a stopped applier")
+
+	w.backend.See("shop", apitest.LostViews("shop", "db3")...)
+	b.Sees("db3 does not answer. This page shows how it was")
+	b.Click(`a[href="/products/shop/dead?server=db3"]`)
+	b.Holds(`document.querySelector('input[value=db3]') !== null`)
+	assert.Empty(t, b.Complaints())
+}
