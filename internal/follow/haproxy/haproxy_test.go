@@ -91,6 +91,7 @@ func TestAClientGetsAnotherReaderForOneThatIsGone(t *testing.T) {
 
 // TestAClientThatLeftDoesNotHoldUpTheNextWriter is about sessions that HAProxy does not end when it is told to.
 func TestAClientThatLeftDoesNotHoldUpTheNextWriter(t *testing.T) {
+	t.Parallel()
 	p := startProxy(t, "server-fin 1s", "server-fin 1h")
 	db1, db2 := startServer(t, "db1"), startServer(t, "db2")
 	_, err := p.place.Sync(t.Context(), document(&db1), false)
@@ -121,6 +122,7 @@ func TestAReload(t *testing.T) {
 }
 
 func TestWhatIsWrongIsSaid(t *testing.T) {
+	t.Parallel()
 	p := startProxy(t, "level admin", "level operator")
 	p.place.Products["shop"] = haproxy.Backends{Writer: "shop_rw"}
 	db1 := startServer(t, "db1")
@@ -149,20 +151,20 @@ func TestTheExampleIsValid(t *testing.T) {
 func TestCheck(t *testing.T) {
 	for why, c := range map[string]struct {
 		key string
-		cfg haproxy.Config
+		cfg *haproxy.Config
 	}{
-		"": {"", haproxy.Config{Socket: "127.0.0.1:9999", Products: map[string]haproxy.Backends{"shop": {Writer: "a", Readers: "b"},
+		"": {"", &haproxy.Config{Socket: "127.0.0.1:9999", Products: map[string]haproxy.Backends{"shop": {Writer: "a", Readers: "b"},
 			"blog": {Writer: "c"}, "news": {Writer: "d"}}}},
 		"is neither the path of a socket nor host:port": {"socket",
-			haproxy.Config{Socket: "admin.sock"}},
+			&haproxy.Config{Socket: "admin.sock"}},
 		"is missing: name the backends of each product, {shop: {writer: shop_rw, readers: shop_ro}}": {"products",
-			haproxy.Config{Socket: "/a"}},
+			&haproxy.Config{Socket: "/a"}},
 		"has no writer: give the name of a backend": {"products.shop",
-			haproxy.Config{Socket: "/a", Products: map[string]haproxy.Backends{"shop": {Readers: "b"}}}},
+			&haproxy.Config{Socket: "/a", Products: map[string]haproxy.Backends{"shop": {Readers: "b"}}}},
 		`"a;b" is not the name of a backend`: {"products.shop",
-			haproxy.Config{Socket: "/a", Products: map[string]haproxy.Backends{"shop": {Writer: "a;b"}}}},
+			&haproxy.Config{Socket: "/a", Products: map[string]haproxy.Backends{"shop": {Writer: "a;b"}}}},
 		"backend a is already one of shop: writers and readers of each product need backends of their own": {"products.shop",
-			haproxy.Config{Socket: "/a", Products: map[string]haproxy.Backends{"shop": {Writer: "a", Readers: "a"}}}},
+			&haproxy.Config{Socket: "/a", Products: map[string]haproxy.Backends{"shop": {Writer: "a", Readers: "a"}}}},
 	} {
 		key, wrong := c.cfg.Check()
 		assert.Equal(t, c.key, key)

@@ -11,9 +11,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/publish"
+	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
 // Bits of srv_admin_state in "show servers state": why a server gets no new sessions (HAProxy's management guide, 9.3).
@@ -27,17 +28,43 @@ const (
 	answerTimeout = 5 * time.Second
 	// maxAnswer bounds what is read of an answer, in bytes.
 	maxAnswer = 16 << 20
+	// maxLine bounds a line of commands, in bytes. It must fit into HAProxy's buffer, which has 16 kB by default.
+	maxLine = 4000
+	// fewBackends are asked for by name. For more, one list of all is cheaper.
+	fewBackends = 32
+	// readings is how often backends are read while somebody else changes them.
+	readings = 10
 )
 
 // run sends commands, one after the other, and returns what HAProxy says to them.
-func (c *Config) run(ctx context.Context, commands []string) (answer string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
+func (c *Config) run(ctx context.Context, commands []string) (answers string, err error) {
+	for len(commands) > 0 {
+		n, size := 1, len(commands[0])
+		for ; n < len(commands) && size+1+len(commands[n]) <= maxLine; n++ {
+			size += 1 + len(commands[n])
+		}
+		answer, err := c.send(ctx, strings.Join(commands[:n], ";"))
+		if err != nil {
+			return answers, fmt.Errorf("HAProxy does not answer at its stats socket: %w", err)
+		}
+		answers, commands = answers+answer, commands[n:]
+	}
+	return strings.TrimSpace(answers), nil
+}
+
+// send uses one connection for one line. The end of ctx does not end the wait for an answer: commands that were sent must have had their
+// effect before a later visit reads the state.
+func (c *Config) send(ctx context.Context, line string) (answer string, err error) {
 	network := "tcp"
 	if _, _, err := net.SplitHostPort(c.Socket); err != nil {
 		network = "unix"
 	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
 	conn, err := (&net.Dialer{}).DialContext(ctx, network, c.Socket)
+	for began := time.Now(); errors.Is(err, syscall.EAGAIN) && retry.Sleep(ctx, glance(began)); { // others fill the socket's backlog
+		conn, err = (&net.Dialer{}).DialContext(ctx, network, c.Socket)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -46,108 +73,136 @@ func (c *Config) run(ctx context.Context, commands []string) (answer string, err
 	if err := conn.SetDeadline(end); err != nil {
 		return "", err
 	}
-	if _, err := io.WriteString(conn, strings.Join(commands, ";")+"\n"); err != nil {
+	if _, err := io.WriteString(conn, line+"\n"); err != nil {
 		return "", err
 	}
 	text, err := io.ReadAll(io.LimitReader(conn, maxAnswer)) // HAProxy closes the connection behind its answer
-	return strings.TrimSpace(string(text)), err
+	return string(text), err
 }
 
-// read returns the backend's servers as HAProxy has them.
-func (c *Config) read(ctx context.Context, backend string) ([]slot, error) {
-	states, err := c.run(ctx, []string{"show servers state " + backend})
-	if err != nil {
-		return nil, err
+// errMoved means that the two tables of one reading do not belong together.
+var errMoved = errors.New("another follower or a person changes its servers at the same time")
+
+// read returns backends as HAProxy has them, by name. One that it lacks has no slots.
+func (c *Config) read(ctx context.Context, backends ...string) (states map[string]state, err error) {
+	for range readings {
+		if states, err = c.readOnce(ctx, backends); !errors.Is(err, errMoved) {
+			break
+		}
 	}
-	statistics, err := c.run(ctx, []string{"show stat"})
-	if err != nil {
-		return nil, err
-	}
-	slots, err := parse(backend, states, statistics)
-	if err != nil {
-		return nil, fmt.Errorf("%w. HAProxy answered %.200q", err, states)
-	}
-	return slots, nil
+	return states, err
 }
 
-// parse finds its way by the names in the headers, for versions differ in what they add.
-func parse(backend, states, statistics string) (slots []slot, err error) {
-	sessions, err := currentSessions(backend, statistics)
+func (c *Config) readOnce(ctx context.Context, backends []string) (map[string]state, error) {
+	few := len(backends) <= fewBackends
+	questions := []string{"show servers state"}
+	if few {
+		questions = nil
+		for _, name := range backends {
+			questions = append(questions, "show servers state "+name)
+		}
+	}
+	answer, err := c.run(ctx, questions)
 	if err != nil {
 		return nil, err
 	}
-	var names []string
-	for line := range strings.Lines(states) {
+	servers := slices.DeleteFunc(parseServers(answer), func(r row) bool { return !slices.Contains(backends, r.text("be_name")) })
+	if len(servers) == 0 {
+		return nil, nil
+	}
+	const onlyServers = " 4 -1" // the type, and all of their IDs
+	questions = []string{"show stat -1" + onlyServers}
+	if few {
+		questions = nil
+		for _, r := range servers { // by ID: a name may be that of a frontend too
+			questions = append(questions, "show stat "+r.text("be_id")+onlyServers)
+		}
+		questions = slices.Compact(questions)
+	}
+	if answer, err = c.run(ctx, questions); err != nil {
+		return nil, err
+	}
+	statistics, err := parseStatistics(answer)
+	if err != nil {
+		return nil, err
+	}
+	return combine(servers, statistics)
+}
+
+// row is a line of one of HAProxy's tables. Columns are found by name, for versions differ in what they add.
+type row struct{ columns, fields []string }
+
+func (r row) text(column string) string {
+	if i := slices.Index(r.columns, column); i >= 0 && i < len(r.fields) {
+		return r.fields[i]
+	}
+	return ""
+}
+
+// parseServers reads answers to "show servers state".
+func parseServers(answers string) (rows []row) {
+	var columns []string
+	for line := range strings.Lines(answers) {
 		fields := strings.Fields(line)
 		if len(fields) > 0 && fields[0] == "#" {
-			names = fields[1:]
-			continue
+			columns = fields[1:]
+		} else if len(columns) > 0 && len(fields) >= len(columns) { // not the format's number, a message or an empty line
+			rows = append(rows, row{columns, fields})
 		}
-		if len(names) == 0 || len(fields) < len(names) {
-			continue // the format's number, or an empty line
-		}
-		field := func(name string) string {
-			if i := slices.Index(names, name); i >= 0 {
-				return fields[i]
-			}
-			return ""
-		}
-		state, stateErr := strconv.Atoi(field("srv_admin_state"))
-		port, portErr := strconv.ParseUint(field("srv_port"), 10, 16)
-		if err := errors.Join(stateErr, portErr); err != nil {
-			return nil, fmt.Errorf("the state of backend %s cannot be read: %w", backend, err)
-		}
-		name := field("srv_name")
-		address, _ := netip.ParseAddr(field("srv_addr")) // "-" while it has none
-		slots = append(slots, slot{name: name, address: netip.AddrPortFrom(address.Unmap(), uint16(port)),
-			maint: state&anyMaint != 0, drain: state&anyDrain != 0, sessions: sessions[name]})
 	}
-	if len(slots) == 0 {
-		return nil, fmt.Errorf("HAProxy has no servers in a backend %s: add it to haproxy.cfg as deploy/haproxy.cfg has it", backend)
-	}
-	return slots, nil
+	return rows
 }
 
-// currentSessions are those of each server.
-func currentSessions(backend, statistics string) (map[string]int, error) {
-	reader := csv.NewReader(strings.NewReader(strings.TrimPrefix(statistics, "# ")))
+// parseStatistics reads answers to "show stat". The rows are by "backend/server".
+func parseStatistics(answers string) (map[string]row, error) {
+	reader := csv.NewReader(strings.NewReader(strings.TrimPrefix(answers, "# ")))
 	reader.FieldsPerRecord = -1
 	lines, err := reader.ReadAll()
 	if err != nil || len(lines) == 0 {
 		return nil, fmt.Errorf("the statistics cannot be read: %w", errors.Join(err, io.ErrUnexpectedEOF))
 	}
-	proxy, name, current := slices.Index(lines[0], "pxname"), slices.Index(lines[0], "svname"), slices.Index(lines[0], "scur")
-	if proxy < 0 || name < 0 || current < 0 {
-		return nil, fmt.Errorf("the statistics have no sessions: %.200q", statistics)
-	}
-	sessions := map[string]int{}
+	rows := map[string]row{}
 	for _, line := range lines[1:] {
-		if len(line) > max(proxy, name, current) && line[proxy] == backend {
-			if sessions[line[name]], err = strconv.Atoi(line[current]); err != nil {
-				return nil, fmt.Errorf("sessions of server %s/%s: %w", backend, line[name], err)
-			}
-		}
+		r := row{lines[0], line}
+		rows[r.text("pxname")+"/"+r.text("svname")] = r
 	}
-	return sessions, nil
+	return rows, nil
 }
 
-// resolve finds the addresses of servers, for HAProxy takes no names here. Of several addresses of a server, the one that
-// HAProxy has already stays.
-func resolve(ctx context.Context, servers []publish.Server, slots []slot) (addresses []netip.AddrPort, err error) {
-	for _, s := range servers {
-		found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", s.Host)
-		if err != nil {
-			return nil, err
-		}
-		slices.SortFunc(found, netip.Addr.Compare)
-		best := netip.AddrPortFrom(found[0].Unmap(), uint16(s.Port))
-		for _, ip := range found {
-			address := netip.AddrPortFrom(ip.Unmap(), uint16(s.Port))
-			if slices.ContainsFunc(slots, func(s slot) bool { return s.address == address }) {
-				best = address
+// combine makes the backends' states from both tables.
+func combine(servers []row, statistics map[string]row) (map[string]state, error) {
+	states := map[string]state{}
+	for _, r := range servers {
+		backend, name := r.text("be_name"), r.text("srv_name")
+		counts := statistics[backend+"/"+name]
+		var wrong error
+		number := func(r row, column string) int {
+			n, err := strconv.Atoi(r.text(column))
+			if err != nil {
+				wrong = fmt.Errorf("the %s of server %s/%s cannot be read: %w", column, backend, name, err)
 			}
+			return n
 		}
-		addresses = append(addresses, best)
+		address, _ := netip.ParseAddr(r.text("srv_addr")) // "-" while it has none
+		admin := number(r, "srv_admin_state")
+		s := slot{name: name, address: netip.AddrPortFrom(address.Unmap(), uint16(number(r, "srv_port"))), maint: admin&anyMaint != 0,
+			drain: admin&anyDrain != 0, weight: number(r, "srv_uweight"), sessions: number(counts, "scur"),
+			unchanged: time.Duration(number(r, "srv_time_since_last_change")) * time.Second}
+		if wrong != nil {
+			return nil, wrong
+		}
+		if counted, err := netip.ParseAddrPort(counts.text("addr")); err == nil && s.address.IsValid() &&
+			netip.AddrPortFrom(counted.Addr().Unmap(), counted.Port()) != s.address {
+			return nil, fmt.Errorf("backend %s: %w", backend, errMoved)
+		}
+		now := states[backend]
+		if name == holdName && counts.text("bck") == "1" {
+			limit, _ := strconv.ParseUint(counts.text("slim"), 10, 64) // empty without one
+			now.hold, now.epoch = &s, max(limit, epochBase)-epochBase
+		} else {
+			now.slots = append(now.slots, s)
+		}
+		states[backend] = now
 	}
-	return addresses, nil
+	return states, nil
 }

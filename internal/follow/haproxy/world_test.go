@@ -2,7 +2,9 @@ package haproxy_test
 
 import (
 	"bufio"
+	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -23,7 +25,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // proxy is a real HAProxy with the example of deploy/, at ports of its own.
 type proxy struct {
-	t              *testing.T
+	t              testing.TB
 	program        *testenv.Program
 	place          *haproxy.Config
 	config         string // the path of its file
@@ -31,7 +33,15 @@ type proxy struct {
 	path, log, env string
 }
 
-func startProxy(t *testing.T, change ...string) *proxy {
+// startProxy replaces pairs of texts in the example.
+func startProxy(t testing.TB, change ...string) *proxy {
+	t.Helper()
+	p := newProxy(t)
+	p.run(p.example(change...))
+	return p
+}
+
+func newProxy(t testing.TB) *proxy {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("needs HAProxy")
@@ -49,14 +59,40 @@ func startProxy(t *testing.T, change ...string) *proxy {
 		writes: freeAddress(t), reads: freeAddress(t),
 		place: &haproxy.Config{Socket: filepath.Join(dir, "admin.sock"),
 			Products: map[string]haproxy.Backends{"shop": {Writer: "shop_rw", Readers: "shop_ro"}}}}
-	example, err := os.ReadFile("../../../deploy/haproxy.cfg")
-	require.NoError(t, err)
-	here := strings.NewReplacer(append(change, "/run/haproxy/admin.sock", p.place.Socket, "127.0.0.1:3306", p.writes,
-		"127.0.0.1:3307", p.reads)...)
-	require.NoError(t, os.WriteFile(p.config, []byte(here.Replace(string(example))), 0o600))
-	p.start()
-	t.Cleanup(func() { p.program.Kill() })
 	return p
+}
+
+func (p *proxy) example(change ...string) string {
+	p.t.Helper()
+	example, err := os.ReadFile("../../../deploy/haproxy.cfg")
+	require.NoError(p.t, err)
+	return strings.NewReplacer(append(change, "/run/haproxy/admin.sock", p.place.Socket, "127.0.0.1:3306", p.writes,
+		"127.0.0.1:3307", p.reads)...).Replace(string(example))
+}
+
+func (p *proxy) run(config string) {
+	p.t.Helper()
+	require.NoError(p.t, os.WriteFile(p.config, []byte(config), 0o600))
+	p.start()
+	p.t.Cleanup(func() { p.program.Kill() })
+}
+
+// tell runs a command as a person does.
+func (p *proxy) tell(command string) string {
+	p.t.Helper()
+	conn, err := net.Dial("unix", p.place.Socket)
+	require.NoError(p.t, err)
+	defer conn.Close()
+	_, err = fmt.Fprintln(conn, command)
+	require.NoError(p.t, err)
+	answer, err := io.ReadAll(conn)
+	require.NoError(p.t, err)
+	return strings.TrimSpace(string(answer))
+}
+
+// another is a second follower of the same HAProxy, or the first one after a restart.
+func (p *proxy) another() *haproxy.Config {
+	return &haproxy.Config{Socket: p.place.Socket, Products: p.place.Products}
 }
 
 // start runs HAProxy and returns when it answers.
@@ -74,7 +110,7 @@ func (p *proxy) start(args ...string) {
 	}, timeout, tick, "HAProxy says: %s", p.program.Output())
 }
 
-func freeAddress(t *testing.T) string {
+func freeAddress(t testing.TB) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -83,7 +119,7 @@ func freeAddress(t *testing.T) string {
 }
 
 // startServer stands for a MySQL server: it says its name to each client and keeps the connection.
-func startServer(t *testing.T, name string) publish.Server {
+func startServer(t testing.TB, name string) publish.Server {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -98,8 +134,13 @@ func startServer(t *testing.T, name string) publish.Server {
 			}
 			serving.Go(func() {
 				defer conn.Close()
+				defer context.AfterFunc(t.Context(), func() { _ = conn.Close() })()
 				_, _ = fmt.Fprintln(conn, name)
-				<-ended
+				if _, err := conn.Read(make([]byte, 1)); err != nil { // a client that says something is done
+					<-ended
+					return
+				}
+				_, _ = io.WriteString(conn, "bye")
 			})
 		}
 	})
@@ -112,14 +153,36 @@ type client struct {
 	server string // whom it reached, "" when nobody
 }
 
-func connect(t *testing.T, address string) client {
+func connect(t testing.TB, address string) client {
 	t.Helper()
-	conn, err := net.Dial("tcp", address)
+	return dial(t, address).greeted()
+}
+
+// dial does not wait for a server.
+func dial(t testing.TB, address string) client {
+	t.Helper()
+	network := "tcp"
+	if filepath.IsAbs(address) {
+		network = "unix"
+	}
+	conn, err := net.Dial(network, address)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	require.NoError(t, conn.SetDeadline(time.Now().Add(timeout)))
-	name, _ := bufio.NewReader(conn).ReadString('\n') // HAProxy closes it when there is nobody
-	return client{conn, strings.TrimSpace(name)}
+	return client{conn: conn}
+}
+
+func (c client) greeted() client {
+	name, _ := bufio.NewReader(c.conn).ReadString('\n') // HAProxy closes it when there is nobody
+	return client{c.conn, strings.TrimSpace(name)}
+}
+
+// leave ends the connection from both sides, and says whether it was whole until then.
+func (c client) leave() bool {
+	defer c.conn.Close()
+	_, _ = c.conn.Write([]byte{0})
+	rest, _ := io.ReadAll(c.conn)
+	return string(rest) == "bye"
 }
 
 // cut waits until HAProxy has closed the connection.

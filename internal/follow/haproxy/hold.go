@@ -1,0 +1,119 @@
+package haproxy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/publish"
+)
+
+// Hold implements follow.Holder. It opens the backend's hold line and gives the writer the weight 0. New clients then go to the hold
+// line, where nothing listens, and HAProxy tries again for them until the writer has its weight back.
+//
+// A weight cannot open a server that is in maintenance, so neither a hold nor its release can undo a failover. All that is known of a hold
+// is in HAProxy: every follower sees it, and ends one that is too old.
+//
+// A frontend's maxconn 0 would hold too, but HAProxy 2.6.12 deadlocks and aborts when the limit is raised while a client waits.
+func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) (release func(context.Context) error, err error) {
+	names, ours := c.Products[product]
+	writer := d.Products[product].Writer
+	if !ours || writer == nil {
+		return nil, nil
+	}
+	b := backend{name: names.Writer, writes: true}
+	now, err := c.readOne(ctx, b.name)
+	if err != nil {
+		return nil, err
+	}
+	if now.hold == nil {
+		if _, told := c.cannotHold.LoadOrStore(b.name, true); told {
+			return nil, nil
+		}
+		return nil, fmt.Errorf("backend %s cannot hold clients: add these lines to it, and reload HAProxy: %s", b.name, holdLines)
+	}
+	hosts := lookUp(ctx, []publish.Server{*writer})
+	defer hosts.stop()
+	if b.servers, err = hosts.addresses([]publish.Server{*writer}, now.slots); err != nil {
+		return nil, err
+	}
+	of, _ := b.place(now.slots)
+	if of[0] < 0 || now.slots[of[0]].maint { // another follower has moved it
+		return nil, nil
+	}
+	line := now.slots[of[0]]
+	if line.weight == 0 && !now.holding() { // a person keeps new clients away
+		return nil, c.awaitIdle(ctx, b, line)
+	}
+	release = func(ctx context.Context) error { return c.release(ctx, b, line) }
+	if err := c.weigh(ctx, b, line, b.beginHold(now, line), func(weight int) bool { return weight == 0 }); err != nil {
+		return release, err
+	}
+	return release, c.awaitIdle(ctx, b, line)
+}
+
+// holdLines are what a writer's backend needs to hold clients.
+const holdLines = `"timeout connect 250ms", "retries 40", "option redispatch 1", "server ` + holdName + ` 127.0.0.1:1 backup disabled"`
+
+// release gives a line the weight that it had before the hold, unless it has one again. A later visit closes the hold line.
+func (c *Config) release(ctx context.Context, b backend, before slot) error {
+	now, err := c.readLine(ctx, b, before.name)
+	if err != nil || now.weight > 0 {
+		return err
+	}
+	return c.weigh(ctx, b, before, []string{b.restoreWeight(before)}, func(weight int) bool { return weight > 0 })
+}
+
+// weigh runs commands that change a line's weight, and checks that they did.
+func (c *Config) weigh(ctx context.Context, b backend, line slot, commands []string, fits func(weight int) bool) error {
+	answers, err := c.run(ctx, commands)
+	if err != nil {
+		return err
+	}
+	if line, err = c.readLine(ctx, b, line.name); err != nil || fits(line.weight) {
+		return err
+	}
+	return fmt.Errorf("server %s/%s has the weight %d. HAProxy was told %q and answered %.200q", b.name, line.name, line.weight, commands,
+		answers)
+}
+
+// awaitIdle returns when a line has no sessions.
+func (c *Config) awaitIdle(ctx context.Context, b backend, line slot) error {
+	for began := time.Now(); ; {
+		now, err := c.readLine(ctx, b, line.name)
+		if err == nil {
+			if line = now; line.sessions == 0 {
+				return nil
+			}
+			retry.Sleep(ctx, glance(began))
+		}
+		if ctx.Err() != nil {
+			return fmt.Errorf("%s still has %d connections, server %s/%s", line.address, line.sessions, b.name, line.name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (c *Config) readOne(ctx context.Context, backend string) (state, error) {
+	states, err := c.read(ctx, backend)
+	if err == nil && len(states[backend].slots) == 0 {
+		err = errNoBackend(backend)
+	}
+	return states[backend], err
+}
+
+func (c *Config) readLine(ctx context.Context, b backend, name string) (slot, error) {
+	now, err := c.readOne(ctx, b.name)
+	if err != nil {
+		return slot{}, err
+	}
+	i := slices.IndexFunc(now.slots, func(s slot) bool { return s.name == name })
+	if i < 0 {
+		return slot{}, fmt.Errorf("HAProxy has no server %s/%s any more", b.name, name)
+	}
+	return now.slots[i], nil
+}

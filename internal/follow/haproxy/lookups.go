@@ -1,0 +1,95 @@
+package haproxy
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/publish"
+)
+
+const (
+	// lookupsAtOnce keeps a fleet from flooding the resolver.
+	lookupsAtOnce = 32
+	// headStart is how long the first round waits for all names. Later answers cost more rounds.
+	headStart = 20 * time.Millisecond
+)
+
+// lookups finds the addresses of servers, for HAProxy takes no names here. It works in the background, so a name that gets no answer
+// delays only its own backend.
+type lookups struct {
+	hosts map[string]*lookup
+	stop  func()
+}
+
+type lookup struct {
+	host  string
+	done  chan struct{} // closed when found and err are set
+	found []netip.Addr
+	err   error
+}
+
+// lookUp asks for each host once, in the order of the servers.
+func lookUp(ctx context.Context, servers []publish.Server) *lookups {
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	l := &lookups{hosts: map[string]*lookup{}, stop: func() { cancel(); <-ended }}
+	queue := make(chan *lookup, len(servers))
+	for _, s := range servers {
+		if l.hosts[s.Host] == nil {
+			l.hosts[s.Host] = &lookup{host: s.Host, done: make(chan struct{})}
+			queue <- l.hosts[s.Host]
+		}
+	}
+	close(queue)
+	var asking sync.WaitGroup
+	for range min(lookupsAtOnce, len(l.hosts)) {
+		asking.Go(func() {
+			for one := range queue {
+				one.found, one.err = net.DefaultResolver.LookupNetIP(ctx, "ip", one.host)
+				slices.SortFunc(one.found, netip.Addr.Compare)
+				close(one.done)
+			}
+		})
+	}
+	go func() { asking.Wait(); close(ended) }()
+	select {
+	case <-ended:
+	case <-time.After(headStart):
+	}
+	return l
+}
+
+// answered says whether addresses would return without waiting.
+func (l *lookups) answered(servers []publish.Server) bool {
+	for _, s := range servers {
+		select {
+		case <-l.hosts[s.Host].done:
+		default:
+			return false
+		}
+	}
+	return true
+}
+
+// addresses returns one for each server. Of several addresses of a server, the one that HAProxy has already stays.
+func (l *lookups) addresses(servers []publish.Server, slots []slot) (addresses []netip.AddrPort, err error) {
+	for _, s := range servers {
+		one := l.hosts[s.Host]
+		if <-one.done; one.err != nil {
+			return nil, one.err
+		}
+		best := netip.AddrPortFrom(one.found[0].Unmap(), uint16(s.Port))
+		for _, ip := range one.found {
+			address := netip.AddrPortFrom(ip.Unmap(), uint16(s.Port))
+			if slices.ContainsFunc(slots, func(s slot) bool { return s.address == address }) {
+				best = address
+			}
+		}
+		addresses = append(addresses, best)
+	}
+	return addresses, nil
+}

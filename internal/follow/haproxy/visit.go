@@ -1,0 +1,168 @@
+package haproxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/publish"
+)
+
+const (
+	// grace is how long the sessions of an old writer may take to end before the new one is opened.
+	grace = time.Second
+	// timeout is how long HAProxy may take for one backend.
+	timeout = 3 * time.Second
+	// patience is how long Move goes on, after its quick rounds.
+	patience = 50 * time.Millisecond
+	// quickRounds follow each other without a pause. They are enough to close a writer, open the next, and see that it is so.
+	quickRounds = 4
+)
+
+// task is to bring one backend to its servers.
+type task struct {
+	backend
+	product   string
+	published []publish.Server
+
+	begun   time.Time // of its first round
+	rounds  int
+	told    []string // the commands of its last round
+	changes []string
+	done    bool
+	err     error
+}
+
+// visit brings the backends of the products to d, all in the same rounds and over one connection at a time. A round reads the backends
+// that are not done and sends their commands. What those answer is for people: the next round shows what they did. A hurried visit
+// leaves alone what is not done within patience.
+func (c *Config) visit(ctx context.Context, d *publish.Document, products []string, dry, hurried bool) (changes []string, err error) {
+	tasks := c.tasks(d, products)
+	var servers []publish.Server
+	for _, t := range tasks {
+		servers = append(servers, t.published...)
+	}
+	names := lookUp(ctx, servers)
+	defer names.stop()
+	began, answers := time.Now(), ""
+	for rounds := 0; err == nil && slices.ContainsFunc(tasks, func(t *task) bool { return !t.done }); {
+		due := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return t.done || !names.answered(t.published) })
+		if len(due) > 0 {
+			answers, err = c.round(ctx, due, names, dry, answers)
+			if rounds++; rounds < quickRounds {
+				continue
+			}
+		}
+		if err != nil || !slices.ContainsFunc(tasks, func(t *task) bool { return !t.done }) {
+			break
+		}
+		if hurried && time.Since(began) > patience {
+			err = errors.New("sessions or name lookups have not ended yet")
+		} else if !retry.Sleep(ctx, glance(began)) {
+			err = ctx.Err()
+		}
+	}
+	errs := []error{err}
+	for _, t := range tasks {
+		changes = append(changes, t.changes...)
+		if t.err != nil {
+			errs = append(errs, fmt.Errorf("product %s: %w", t.product, t.err))
+		}
+	}
+	return changes, errors.Join(errs...)
+}
+
+// glance is the pause between two looks. It grows with the time that a wait has taken.
+func glance(began time.Time) time.Duration {
+	return min(time.Millisecond+time.Since(began)/20, 50*time.Millisecond)
+}
+
+// tasks has the writers first. A product without readers is read from its writer.
+func (c *Config) tasks(d *publish.Document, products []string) []*task {
+	var writing, reading []*task
+	for _, product := range products {
+		names, ours := c.Products[product]
+		p, known := d.Products[product]
+		if !ours {
+			continue
+		}
+		if !known {
+			writing = append(writing, &task{product: product, done: true,
+				err: errors.New("it is not in the published config, and its backends stay as they are")})
+			continue
+		}
+		writers, readers := []publish.Server{}, p.Readers
+		if p.Writer != nil {
+			writers = append(writers, *p.Writer)
+		}
+		if len(readers) == 0 {
+			readers = writers
+		}
+		writing = append(writing, &task{product: product, published: writers, backend: backend{name: names.Writer, writes: true, epoch: p.Epoch}})
+		if names.Readers != "" {
+			reading = append(reading, &task{product: product, published: readers, backend: backend{name: names.Readers, epoch: p.Epoch}})
+		}
+	}
+	return append(writing, reading...)
+}
+
+// round takes each task one step further. It is given HAProxy's answers to the round before, and returns those to its own commands.
+func (c *Config) round(ctx context.Context, tasks []*task, names *lookups, dry bool, before string) (answers string, err error) {
+	var backends, commands []string
+	for _, t := range tasks {
+		backends = append(backends, t.name, c.Products[t.product].Writer)
+	}
+	slices.Sort(backends)
+	states, err := c.read(ctx, slices.Compact(backends)...)
+	if err != nil {
+		return "", err
+	}
+	for _, t := range tasks {
+		writer := c.Products[t.product].Writer
+		if !t.writes && t.outdated(states[writer]) != nil { // its writer's task says so
+			t.done = true
+			continue
+		}
+		t.told, t.done, t.err = t.step(states[t.name], names, dry, before)
+		commands = append(commands, t.told...)
+	}
+	return c.run(ctx, commands)
+}
+
+// step returns the task's next commands, and whether they are its last.
+func (t *task) step(now state, names *lookups, dry bool, answers string) (commands []string, done bool, err error) {
+	if len(now.slots) == 0 {
+		return nil, true, errNoBackend(t.name)
+	}
+	if err := t.outdated(now); err != nil {
+		return nil, true, err
+	}
+	if t.rounds++; t.rounds == 1 {
+		if t.servers, err = names.addresses(t.published, now.slots); err != nil {
+			if now.abandoned() && !dry {
+				commands = t.endHold(now)
+			}
+			return commands, true, err
+		}
+		t.begun, t.changes = time.Now(), t.differences(now)
+		t.changed = len(t.changes) > 0
+	}
+	took := time.Since(t.begun)
+	switch {
+	case dry:
+		return nil, true, t.room(now.slots)
+	case t.settled(now):
+		return t.next(now, true), true, t.room(now.slots)
+	case took > timeout && t.rounds > 2*quickRounds:
+		return nil, true, fmt.Errorf("backend %s does not become as it should be. HAProxy was told %q and answered %.200q; "+
+			"the socket needs \"level admin\"", t.name, t.told, answers)
+	}
+	return t.next(now, took > grace && t.rounds > quickRounds), false, nil
+}
+
+func errNoBackend(name string) error {
+	return fmt.Errorf("HAProxy has no servers in a backend %s: add it to haproxy.cfg as deploy/haproxy.cfg has it", name)
+}
