@@ -3,13 +3,17 @@ package proxysql
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/failoverd/failoverd/internal/publish"
 )
 
 // admin is a connection to the admin interface: SQLite behind MySQL's protocol, without prepared statements.
@@ -51,46 +55,128 @@ func (a *admin) close() {
 	_ = a.db.Close()
 }
 
-func (a *admin) run(ctx context.Context, statement string) error {
-	if _, err := a.conn.ExecContext(ctx, statement); err != nil {
-		return fmt.Errorf("%s: %w", statement, err)
+// loadServers puts mysql_servers in force.
+const loadServers = "LOAD MYSQL SERVERS TO RUNTIME"
+
+// run runs statements until one fails. Once begun, only answerTimeout ends it: a statement that was sent must have had its effect before
+// a later visit reads the tables.
+func (a *admin) run(ctx context.Context, statements ...string) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	for _, statement := range statements {
+		if _, err := a.conn.ExecContext(context.WithoutCancel(ctx), statement); err != nil {
+			return fmt.Errorf("%s: %w", statement, err)
+		}
 	}
 	return nil
 }
 
+// groups returns the hostgroups of the products that failoverd may change, and why it may not change the others.
+func (a *admin) groups(ctx context.Context, products map[string]Hostgroups, d *publish.Document) ([]group, error) {
+	if err := a.checkAlone(ctx); err != nil {
+		return nil, err
+	}
+	taken, err := a.replicationHostgroups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	groups, unpublished := wanted(products, d)
+	groups, err = withoutTaken(groups, taken)
+	return groups, errors.Join(unpublished, err)
+}
+
+// load edits the groups and puts them in force. A group whose statement ProxySQL refuses is left out from then on.
+func (a *admin) load(ctx context.Context, now tables, groups []group) (left []group, refused, err error) {
+	for _, g := range groups {
+		err := a.run(ctx, g.edit(now)...)
+		if _, answered := errors.AsType[*mysql.MySQLError](err); answered {
+			refused = errors.Join(refused, fmt.Errorf("product %s: %w", g.product, err))
+			continue
+		}
+		if err != nil {
+			return nil, refused, err
+		}
+		left = append(left, g)
+	}
+	return left, refused, a.run(ctx, loadServers)
+}
+
+// serverSync is the variable that says after how many differing checks a node takes a peer's servers; 0 is never.
+const serverSync = "admin-cluster_mysql_servers_diffs_before_sync"
+
+// checkAlone returns an error when ProxySQL Cluster copies the servers between nodes. A node drops the closed rows from such a copy and
+// saves an open writer to its disk, and a follower that is behind would reopen the old master for all nodes.
+func (a *admin) checkAlone(ctx context.Context) error {
+	peers, err := column[string](ctx, a, "SELECT hostname FROM runtime_proxysql_servers")
+	if err != nil || len(peers) == 0 {
+		return err
+	}
+	values, err := column[string](ctx, a, "SELECT variable_value FROM runtime_global_variables WHERE variable_name="+quote(serverSync))
+	if err != nil || slices.Equal(values, []string{"0"}) {
+		return err
+	}
+	return fmt.Errorf("ProxySQL Cluster copies the servers between its nodes (%s), so an old master could get writes again. "+
+		"Give each node a follower, and run at each admin interface: SET %s=0; LOAD ADMIN VARIABLES TO RUNTIME; SAVE ADMIN VARIABLES TO DISK",
+		strings.Join(peers, ", "), serverSync)
+}
+
+// column returns the values of a query that has one column.
+func column[T string | int64](ctx context.Context, a *admin, query string) (values []T, err error) {
+	err = a.each(ctx, query, func(scan func(...any) error) error {
+		var value T
+		err := scan(&value)
+		values = append(values, value)
+		return err
+	})
+	return values, err
+}
+
 // read returns the three layers of the hostgroups.
 func (a *admin) read(ctx context.Context, groups []group) (now tables, err error) {
+	var marks []mark
 	for _, layer := range []struct {
 		name string
 		to   *table
 	}{{"mysql_servers", &now.memory}, {"runtime_mysql_servers", &now.runtime}, {"disk.mysql_servers", &now.disk}} {
-		if *layer.to, err = a.servers(ctx, layer.name, groups); err != nil {
+		var found []mark
+		if *layer.to, found, err = a.servers(ctx, layer.name, groups); err != nil {
 			return now, err
 		}
+		marks = append(marks, found...)
+		if layer.to == &now.memory {
+			now.marked = found
+		}
 	}
-	return now, nil
+	return now, a.noteHolds(ctx, marks)
 }
 
-func (a *admin) servers(ctx context.Context, from string, groups []group) (table, error) {
+func (a *admin) servers(ctx context.Context, from string, groups []group) (found table, marks []mark, err error) {
 	var ids []string
 	for _, g := range groups {
 		ids = append(ids, strconv.Itoa(g.id))
 	}
-	found := table{}
-	query := "SELECT hostgroup_id, hostname, port, status FROM " + from + " WHERE hostgroup_id IN (" + strings.Join(ids, ", ") + ")"
-	return found, a.each(ctx, query, func(scan func(...any) error) error {
+	found = table{}
+	query := "SELECT hostgroup_id, hostname, port, status, comment FROM " + from +
+		" WHERE hostgroup_id IN (" + strings.Join(ids, ", ") + ")"
+	err = a.each(ctx, query, func(scan func(...any) error) error {
 		var id int
 		var s address
 		var status string
-		if err := scan(&id, &s.host, &s.port, &status); err != nil {
+		var comment sql.NullString
+		if err := scan(&id, &s.host, &s.port, &status, &comment); err != nil {
 			return err
 		}
 		if found[id] == nil {
 			found[id] = map[address]string{}
 		}
 		found[id][s] = strings.ToUpper(status) // ProxySQL takes it in small letters too
+		if until, marked := heldUntil(comment.String); marked {
+			marks = append(marks, mark{in: found, hostgroup: id, server: s, until: until})
+		}
 		return nil
 	})
+	return found, marks, err
 }
 
 // replicationHostgroups are those whose servers ProxySQL moves by itself, or will with the next LOAD.

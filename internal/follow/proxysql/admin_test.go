@@ -1,12 +1,13 @@
 package proxysql_test
 
 import (
-	"bytes"
+	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -24,14 +25,13 @@ import (
 type admin struct {
 	server.EmptyHandler
 	t       *testing.T
-	sqlite  string
-	env     []string
-	dir     string
+	sqlite  *sqlite
 	writers int // the hostgroup that must never have two open
 	address string
 
 	mu       sync.Mutex
 	commands []string // what changed something
+	reads    int      // the SELECTs
 	broken   int      // fail the command after so many, 0 for never
 	loaded   []string // the writers in force
 }
@@ -48,7 +48,11 @@ CREATE TABLE mysql_servers (hostgroup_id INT CHECK (hostgroup_id >= 0) NOT NULL 
 CREATE TABLE disk.mysql_servers AS SELECT * FROM mysql_servers;
 CREATE TABLE runtime_mysql_servers AS SELECT * FROM mysql_servers;
 CREATE TABLE mysql_replication_hostgroups (writer_hostgroup INT NOT NULL PRIMARY KEY, reader_hostgroup INT NOT NULL UNIQUE, check_type VARCHAR NOT NULL DEFAULT 'read_only', comment VARCHAR NOT NULL DEFAULT '');
-CREATE TABLE runtime_mysql_replication_hostgroups AS SELECT * FROM mysql_replication_hostgroups;`
+CREATE TABLE runtime_mysql_replication_hostgroups AS SELECT * FROM mysql_replication_hostgroups;
+CREATE TABLE runtime_proxysql_servers (hostname VARCHAR NOT NULL, port INT NOT NULL DEFAULT 6032);
+CREATE TABLE runtime_global_variables (variable_name VARCHAR PRIMARY KEY, variable_value VARCHAR NOT NULL);
+INSERT INTO runtime_global_variables VALUES ('admin-cluster_mysql_servers_diffs_before_sync', '3');
+CREATE TABLE stats_mysql_connection_pool (hostgroup INT, srv_host VARCHAR, srv_port INT, ConnUsed INT);`
 
 const (
 	load = "LOAD MYSQL SERVERS TO RUNTIME"
@@ -66,8 +70,8 @@ func newAdmin(t *testing.T, setup string) *admin {
 	}
 	path, err := tools.Path("sqlite3")
 	require.NoError(t, err)
-	a := &admin{t: t, sqlite: path, env: tools.Env, dir: t.TempDir(), writers: 10}
-	_, err = a.query(tables + setup)
+	a := &admin{t: t, sqlite: startSQLite(t, path, tools.Env), writers: 10}
+	_, err = a.query("ATTACH ':memory:' AS disk;" + tables + setup)
 	require.NoError(t, err)
 	_, err = a.HandleQuery(load)
 	require.NoError(t, err)
@@ -126,7 +130,11 @@ func (a *admin) HandleQuery(statement string) (*mysql.Result, error) {
 	if !strings.HasPrefix(statement, "SELECT") {
 		return &mysql.Result{}, nil
 	}
+	a.reads++
 	names, _, _ := strings.Cut(strings.TrimPrefix(statement, "SELECT "), " FROM")
+	if _, alias, has := strings.Cut(names, " AS "); has {
+		names = alias
+	}
 	columns := strings.Split(names, ", ")
 	values := [][]any{}
 	for _, row := range rows {
@@ -167,22 +175,59 @@ func (a *admin) checkWriters(statement string) {
 	a.loaded = open["loaded"]
 }
 
+// sqlite is SQLite's shell with databases in memory.
+type sqlite struct {
+	mu  sync.Mutex
+	in  io.Writer
+	out *bufio.Reader
+}
+
+func startSQLite(t *testing.T, path string, env []string) *sqlite {
+	t.Helper()
+	cmd := exec.Command(path, "-json", "-batch")
+	cmd.Env = env
+	in, err := cmd.StdinPipe()
+	require.NoError(t, err)
+	out, err := cmd.StdoutPipe()
+	require.NoError(t, err)
+	cmd.Stderr = cmd.Stdout
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() { _ = in.Close(); _ = cmd.Wait() })
+	return &sqlite{in: in, out: bufio.NewReader(out)}
+}
+
 func (a *admin) query(statement string) (rows []map[string]any, err error) {
-	cmd := exec.Command(a.sqlite, "-json", "-bail", filepath.Join(a.dir, "main.db"))
-	cmd.Env = a.env
-	cmd.Stdin = strings.NewReader("PRAGMA synchronous = OFF; ATTACH '" + filepath.Join(a.dir, "disk.db") + "' AS disk;\n" + statement + ";\n")
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s", err, stderr.String())
+	a.sqlite.mu.Lock()
+	defer a.sqlite.mu.Unlock()
+	if _, err := io.WriteString(a.sqlite.in, statement+";\n.print end\n"); err != nil {
+		return nil, err
 	}
-	if len(bytes.TrimSpace(out)) > 0 {
-		decoder := json.NewDecoder(bytes.NewReader(out))
-		decoder.UseNumber()
-		err = decoder.Decode(&rows)
+	var out strings.Builder
+	for {
+		line, err := a.sqlite.out.ReadString('\n')
+		if err != nil {
+			return nil, err
+		}
+		if line == "end\n" {
+			break
+		}
+		out.WriteString(line)
 	}
-	return rows, err
+	decoder := json.NewDecoder(strings.NewReader(out.String()))
+	decoder.UseNumber()
+	if out.Len() > 0 && decoder.Decode(&rows) != nil {
+		return nil, errors.New(out.String())
+	}
+	return rows, nil
+}
+
+// exec runs statements as a person does.
+func (a *admin) exec(statements ...string) {
+	a.t.Helper()
+	for _, statement := range statements {
+		_, err := a.HandleQuery(statement)
+		require.NoError(a.t, err)
+	}
 }
 
 // servers shows a table, a line a server: hostgroup, host, state, and what a person set.

@@ -17,6 +17,8 @@ const (
 	online      = "ONLINE"
 	offlineSoft = "OFFLINE_SOFT"
 	offlineHard = "OFFLINE_HARD"
+	// held is our own word for a writer that is OFFLINE_SOFT for a switchover.
+	held = "held"
 )
 
 // address is how ProxySQL knows a server.
@@ -31,7 +33,10 @@ func (a address) String() string { return net.JoinHostPort(a.host, strconv.Itoa(
 type table map[int]map[address]string
 
 // tables are the three layers of ProxySQL's configuration: what is edited, what is in force, and what it starts with.
-type tables struct{ memory, runtime, disk table }
+type tables struct {
+	memory, runtime, disk table
+	marked                []mark // the rows of memory that a hold has marked
+}
 
 // group is a hostgroup and who belongs there.
 type group struct {
@@ -120,7 +125,7 @@ func (g group) rightOnDisk(t table) bool {
 }
 
 // differences says for people what will be another.
-func differences(now tables, groups []group) (changes []string) {
+func differences(now tables, groups []group, save bool) (changes []string) {
 	saved := true
 	for _, g := range groups {
 		role := "reads"
@@ -139,37 +144,26 @@ func differences(now tables, groups []group) (changes []string) {
 		}
 		saved = saved && g.rightOnDisk(now.disk)
 	}
-	if len(changes) == 0 && !saved {
+	if len(changes) == 0 && save && !saved {
 		changes = append(changes, "saved to disk, with no writer open")
 	}
 	return changes
 }
 
-// next is what to run now; then all is read again. Nothing is left to run when ProxySQL is as it should be.
-func next(now tables, groups []group) (statements []string) {
-	load, save := false, false
-	for _, g := range groups {
-		statements = append(statements, g.edit(now)...)
-		load = load || !g.right(now.runtime)
-		save = save || !g.rightOnDisk(now.disk)
-	}
-	if load || len(statements) > 0 {
-		return append(statements, "LOAD MYSQL SERVERS TO RUNTIME")
-	}
-	if !save {
-		return nil
-	}
-	statements = []string{"SAVE MYSQL SERVERS TO DISK"}
+// saving are the statements that save the servers to disk, with no writer open.
+func saving(groups []group) []string {
+	var writers []string
 	for _, g := range groups {
 		if g.writes {
-			statements = append(statements, fmt.Sprintf("UPDATE disk.mysql_servers SET status='%s' WHERE hostgroup_id=%d", offlineHard, g.id))
+			writers = append(writers, strconv.Itoa(g.id))
 		}
 	}
-	return statements
+	return []string{"SAVE MYSQL SERVERS TO DISK",
+		fmt.Sprintf("UPDATE disk.mysql_servers SET status='%s' WHERE hostgroup_id IN (%s)", offlineHard, strings.Join(writers, ", "))}
 }
 
 // edit brings mysql_servers nearer to what it should be. While a server that must not write is in force, no other is opened:
-// its connections are cut first. Only the state of a server that is there is touched.
+// its connections are cut first. A server that is there keeps its settings.
 func (g group) edit(now tables) (statements []string) {
 	memory, runtime := now.memory[g.id], now.runtime[g.id]
 	occupied := g.writes && slices.ContainsFunc(known(runtime), func(s address) bool { return !g.wants(s) && !closed(runtime[s]) })
@@ -183,7 +177,12 @@ func (g group) edit(now tables) (statements []string) {
 			statements = append(statements, g.add(s, memory))
 		}
 		if !occupied && !g.serves(memory[s]) {
-			statements = append(statements, g.set(s, online))
+			statements = append(statements, g.open(s))
+		}
+	}
+	for _, m := range now.marked {
+		if m.hostgroup == g.id && (memory[m.server] != held || !g.wants(m.server)) {
+			statements = append(statements, g.release(m.server))
 		}
 	}
 	return statements
@@ -191,6 +190,16 @@ func (g group) edit(now tables) (statements []string) {
 
 func (g group) set(s address, status string) string {
 	return fmt.Sprintf("UPDATE mysql_servers SET status='%s' WHERE %s", status, g.at(s))
+}
+
+// open makes a server ONLINE. A writer opens only while no other is open, for another follower may be at work too. It loses its limit of
+// lag: a promoted server may still have a stopped link, and ProxySQL shuns a server whose lag is unknown.
+func (g group) open(s address) string {
+	if !g.writes {
+		return g.set(s, online)
+	}
+	return fmt.Sprintf("UPDATE mysql_servers SET status='%s', max_replication_lag=0 WHERE %s AND NOT EXISTS "+
+		"(SELECT 1 FROM mysql_servers WHERE hostgroup_id=%d AND UPPER(status)<>'%s' AND NOT (%[2]s))", online, g.at(s), g.id, offlineHard)
 }
 
 // add makes a closed server with the settings of another one of the group, best of one that is open.
@@ -209,8 +218,9 @@ func (g group) add(s address, memory map[address]string) string {
 		lag = "0"
 	}
 	return fmt.Sprintf("INSERT INTO mysql_servers (hostgroup_id, hostname, port, status, weight, compression, max_connections, "+
-		"max_replication_lag, use_ssl, max_latency_ms) "+
-		"SELECT hostgroup_id, %s, %d, '%s', weight, compression, max_connections, %s, use_ssl, max_latency_ms FROM mysql_servers WHERE %s",
+		"max_replication_lag, use_ssl, max_latency_ms, gtid_port) "+
+		"SELECT hostgroup_id, %s, %d, '%s', weight, compression, max_connections, %s, use_ssl, max_latency_ms, "+
+		"CASE gtid_port WHEN %[2]d THEN 0 ELSE gtid_port END FROM mysql_servers WHERE %[5]s",
 		quote(s.host), s.port, offlineHard, lag, g.at(model))
 }
 

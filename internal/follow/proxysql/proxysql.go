@@ -73,45 +73,70 @@ func (c *Config) Name() string { return "proxysql " + c.Admin }
 // its clients wait.
 func (c *Config) LookAgain() time.Duration { return time.Second }
 
-// rounds are enough to close the old writers, open the new ones, save that, and see that it is so.
-const rounds = 4
+// rounds are enough to close the old writers, open the new ones, save that, and see that it is so, also while holds begin and end.
+const rounds = 6
 
 // Sync implements follow.Sink. Whatever interrupts it, the next one goes on from what ProxySQL has then: each statement
 // leaves tables that may be loaded as they are. The admin interface has no transactions, for all its connections share one.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
+	return c.visit(ctx, d, c.Products, dry, true)
+}
+
+// Move implements follow.Mover. It leaves the disk to the Sync that follows: no writer is open there anyway.
+func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
+	named := c.only(products...)
+	if len(named) == 0 {
+		return nil, nil
+	}
+	return c.visit(ctx, d, named, false, false)
+}
+
+// only returns the hostgroups of those products that are this target's.
+func (c *Config) only(products ...string) map[string]Hostgroups {
+	named := map[string]Hostgroups{}
+	for _, name := range products {
+		if h, ours := c.Products[name]; ours {
+			named[name] = h
+		}
+	}
+	return named
+}
+
+// visit brings the hostgroups of all products to d in the same rounds. A round reads each table once, and has one LOAD.
+func (c *Config) visit(ctx context.Context, d *publish.Document, products map[string]Hostgroups, dry, save bool) (changes []string,
+	err error) {
 	a, err := c.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer a.close()
-	groups, refused := wanted(c.Products, d)
-	taken, err := a.replicationHostgroups(ctx)
-	if err != nil {
-		return nil, err
-	}
-	groups, err = withoutTaken(groups, taken)
-	refused = errors.Join(refused, err)
-	if len(groups) == 0 {
-		return nil, refused
-	}
-	for round := range rounds {
+	all, failed := a.groups(ctx, products, d)
+	groups := slices.Clone(all)
+	for round := 0; len(groups) > 0; round++ {
 		now, err := a.read(ctx, groups)
 		if err != nil {
-			return changes, errors.Join(refused, err)
+			return changes, errors.Join(failed, err)
 		}
 		if round == 0 {
-			changes = differences(now, groups)
+			changes = differences(now, groups, save)
 		}
-		statements := next(now, groups)
-		if dry || len(statements) == 0 {
-			return changes, refused
+		load := slices.ContainsFunc(groups, func(g group) bool { return len(g.edit(now)) > 0 || !g.right(now.runtime) })
+		unsaved := save && slices.ContainsFunc(groups, func(g group) bool { return !g.rightOnDisk(now.disk) })
+		switch {
+		case dry || !load && !unsaved:
+			return changes, failed
+		case round == rounds:
+			err = errors.New("ProxySQL does not keep what it is told: another program or a person changes the same hostgroups")
+		case load:
+			var refused error
+			groups, refused, err = a.load(ctx, now, groups)
+			failed = errors.Join(failed, refused)
+		default:
+			err = a.run(ctx, saving(all)...)
 		}
-		for _, statement := range statements {
-			if err := a.run(ctx, statement); err != nil {
-				return changes, errors.Join(refused, err)
-			}
+		if err != nil {
+			return changes, errors.Join(failed, err)
 		}
 	}
-	return changes, errors.Join(refused,
-		errors.New("ProxySQL does not keep what it is told: another program or a person changes the same hostgroups"))
+	return changes, failed
 }

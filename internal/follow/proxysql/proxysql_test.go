@@ -1,6 +1,7 @@
 package proxysql_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -136,6 +137,77 @@ func TestAProxySQLThatMovesServersItselfIsLeftAlone(t *testing.T) {
 	assert.ErrorContains(t, err, "DELETE FROM mysql_replication_hostgroups WHERE 10 IN (writer_hostgroup, reader_hostgroup); "+
 		"LOAD MYSQL SERVERS TO RUNTIME")
 	assert.Empty(t, a.commands)
+}
+
+func TestAClusterThatCopiesServersIsLeftAlone(t *testing.T) {
+	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
+	a := newAdmin(t, operators+"INSERT INTO runtime_proxysql_servers (hostname) VALUES ('px1'), ('px2')")
+	_, err := at(a.address).Sync(t.Context(), document("db2", "db3"), false)
+	assert.ErrorContains(t, err, "SET admin-cluster_mysql_servers_diffs_before_sync=0; LOAD ADMIN VARIABLES TO RUNTIME")
+	_, err = at(a.address).Hold(t.Context(), document("db1"), "shop")
+	assert.ErrorContains(t, err, "ProxySQL Cluster copies the servers between its nodes (px1, px2)")
+	assert.Empty(t, a.commands)
+
+	a.exec("UPDATE runtime_global_variables SET variable_value='0'")
+	mustSync(t, a, document("db2", "db3"))
+	assert.Contains(t, a.servers("runtime_mysql_servers"), "10 db2 ONLINE")
+}
+
+func TestAWriterHasAGTIDPortAndNoLimitOfLag(t *testing.T) {
+	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
+	a := newAdmin(t, operators+"UPDATE mysql_servers SET gtid_port=6020, max_replication_lag=5")
+	for _, writer := range []string{"db2", "db1"} { // a new row, and one that was there
+		mustSync(t, a, document(writer, "db3"))
+		rows, err := a.query("SELECT hostname, gtid_port, max_replication_lag AS lag FROM runtime_mysql_servers " +
+			"WHERE status='ONLINE' AND hostgroup_id < 99 ORDER BY hostgroup_id")
+		require.NoError(t, err)
+		assert.Equal(t, "[map[gtid_port:6020 hostname:"+writer+" lag:0] map[gtid_port:6020 hostname:db3 lag:5]]", fmt.Sprint(rows))
+	}
+}
+
+func TestAFleetMovesWithTwoLoadsThoughOneProductFails(t *testing.T) {
+	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
+	a := newAdmin(t, "")
+	place := at(a.address)
+	place.Products = map[string]proxysql.Hostgroups{}
+	for i := range 200 {
+		place.Products[fmt.Sprintf("p%03d", i)] = proxysql.Hostgroups{Writer: new(2 * i), Readers: new(2*i + 1)}
+	}
+	all := func(writer string) *publish.Document {
+		d := &publish.Document{Products: map[string]publish.Product{}}
+		for name := range place.Products {
+			d.Products[name] = document(writer, "db3").Products["shop"]
+		}
+		return d
+	}
+	_, err := place.Sync(t.Context(), all("db1"), false)
+	require.NoError(t, err)
+	a.reads = 0
+	_, err = place.Sync(t.Context(), all("db1"), false)
+	require.NoError(t, err)
+	assert.Equal(t, 6, a.reads, "each table is read once")
+
+	changes, err := place.Move(t.Context(), all("db2"), []string{"p199", "of another target"})
+	require.NoError(t, err)
+	assert.Len(t, changes, 2)
+	assert.Equal(t, 1, strings.Count(a.servers("runtime_mysql_servers"), "db2 ONLINE"))
+
+	a.exec("CREATE TRIGGER refuse BEFORE UPDATE ON mysql_servers WHEN old.hostgroup_id = 0 BEGIN SELECT RAISE(FAIL, 'refused'); END")
+	a.commands = nil
+	_, err = place.Sync(t.Context(), all("db2"), false)
+	assert.ErrorContains(t, err, "product p000: UPDATE")
+	assert.Equal(t, 199, strings.Count(a.servers("runtime_mysql_servers"), "db2 ONLINE"))
+	assert.Equal(t, 2, strings.Count(strings.Join(a.commands, ";"), load))
+	assert.NotRegexp(t, "db[12] ONLINE", a.servers("disk.mysql_servers"))
+}
+
+func TestFollowersThatDisagreeNeverOpenTwoWriters(t *testing.T) {
+	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
+	// Another follower opens db1 between this one's look and its statement. The admin looks for two writers after each.
+	a := newAdmin(t, operators+`UPDATE mysql_servers SET status='OFFLINE_HARD' WHERE hostgroup_id=10;
+		CREATE TRIGGER other AFTER INSERT ON mysql_servers BEGIN UPDATE mysql_servers SET status='ONLINE' WHERE hostname='db1'; END`)
+	mustSync(t, a, document("db2", "db3"))
+	assert.Contains(t, a.servers("runtime_mysql_servers"), "10 db2 ONLINE")
 }
 
 func TestWhatIsWrongIsSaidWithoutThePassword(t *testing.T) {

@@ -1,0 +1,119 @@
+package proxysql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/follow/wire"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/publish"
+)
+
+const (
+	// holdMark and a Unix time follow the comment of a held writer. They tell a hold from a person's OFFLINE_SOFT, and let every follower
+	// end a hold that is too old.
+	holdMark = " #failoverd holds until "
+	// ownComment is the SQL for a comment without the mark, and clock that for ProxySQL's own time.
+	ownComment = "substr(comment, 1, instr(comment || '" + holdMark + "', '" + holdMark + "') - 1)"
+	clock      = "strftime('%s','now')"
+	// glance is the pause between two looks at the connections in use.
+	glance = 5 * time.Millisecond
+)
+
+// Hold implements follow.Holder. It makes the writer OFFLINE_SOFT: open transactions go on, and other statements wait for a server.
+// Neither a hold nor its release opens a closed server, so they cannot undo a failover.
+func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) (release func(context.Context) error, err error) {
+	named := c.only(product)
+	if len(named) == 0 || d.Products[product].Writer == nil {
+		return nil, nil
+	}
+	a, err := c.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer a.close()
+	groups, err := a.groups(ctx, named, d)
+	if err != nil {
+		return nil, err
+	}
+	g := groups[0]
+	release = func(ctx context.Context) error {
+		a, err := c.connect(ctx)
+		if err != nil {
+			return err
+		}
+		defer a.close()
+		return a.run(ctx, g.release(g.master), loadServers)
+	}
+	if err := a.run(ctx, g.hold(), loadServers); err != nil {
+		return release, err
+	}
+	return release, a.awaitIdle(ctx, g)
+}
+
+func (g group) hold() string {
+	return fmt.Sprintf("UPDATE mysql_servers SET status='%s', comment=%s || '%s' || (%s + %d) WHERE %s AND UPPER(status)<>'%s'",
+		offlineSoft, ownComment, holdMark, clock, wire.HoldLimit/time.Second, g.at(g.master), offlineHard)
+}
+
+// release takes the mark from a server, and opens it if it is still held.
+func (g group) release(s address) string {
+	return fmt.Sprintf("UPDATE mysql_servers SET status=CASE status WHEN '%s' THEN '%s' ELSE status END, comment=%s "+
+		"WHERE %s AND instr(comment, '%s') > 0", offlineSoft, online, ownComment, g.at(s), holdMark)
+}
+
+// awaitIdle returns when no session uses a connection to the group's writer.
+func (a *admin) awaitIdle(ctx context.Context, g group) error {
+	query := fmt.Sprintf("SELECT ConnUsed FROM stats_mysql_connection_pool WHERE hostgroup=%d AND srv_host=%s AND srv_port=%d", g.id,
+		quote(g.master.host), g.master.port)
+	for {
+		used, err := column[int64](ctx, a, query)
+		if err == nil && !slices.ContainsFunc(used, func(n int64) bool { return n > 0 }) {
+			return nil
+		}
+		if err != nil && ctx.Err() == nil {
+			return err
+		}
+		if !retry.Sleep(ctx, glance) {
+			return fmt.Errorf("%s still has connections in use, hostgroup %d", g.master, g.id)
+		}
+	}
+}
+
+// mark is a row whose comment has the holdMark.
+type mark struct {
+	in        table
+	hostgroup int
+	server    address
+	until     int64
+}
+
+func heldUntil(comment string) (until int64, marked bool) {
+	_, end, marked := strings.Cut(comment, holdMark)
+	until, _ = strconv.ParseInt(end, 10, 64) // 0 is long ago
+	return until, marked
+}
+
+// noteHolds gives the state held to the marked rows whose hold lasts. An end that is too far away is from before the clock was set back.
+func (a *admin) noteHolds(ctx context.Context, marks []mark) error {
+	if len(marks) == 0 {
+		return nil
+	}
+	return a.each(ctx, "SELECT "+clock+" AS now", func(scan func(...any) error) error {
+		var now int64
+		if err := scan(&now); err != nil {
+			return err
+		}
+		for _, m := range marks {
+			left := time.Duration(m.until-now) * time.Second
+			if m.in[m.hostgroup][m.server] == offlineSoft && left >= 0 && left <= wire.HoldLimit {
+				m.in[m.hostgroup][m.server] = held
+			}
+		}
+		return nil
+	})
+}
