@@ -32,6 +32,7 @@ FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requiremen
 
 .PHONY: help build demo test test-short test-all lint check clean
 .PHONY: test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts upgrade mutants sim sim-day faults soak cover
+.PHONY: test-haproxy bench-sinks
 .PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-proxy screenshots release check-package
 
 help:
@@ -85,6 +86,9 @@ test-waits: ## every command against a frozen watcher, store or server, with the
 test-rolling: ## a rolling restart of real servers under writes, with a stop, a resume and a change of leader
 	$(GO) test ./testenv/e2e/upgrade -count=1 -run RollingRestart -rolling
 
+test-haproxy: ## switchovers of real servers under clients of a real HAProxy
+	$(GO) test ./testenv/e2e/follow -count=1 -v -run HAProxy -haproxy-switchovers 10
+
 test-hosts: ## four Debian hosts under systemd, from getting started to power loss (needs root); ONLY=expression
 	$(GO) test ./testenv/hosts -run '^TestScenarios$$' -count=1 -timeout 3h -v -hosts -only '$(value ONLY)'
 
@@ -135,6 +139,9 @@ bench-scale: build ## what CHAINS=n,m chains cost the watchers; SLOWER=k slows t
 
 bench-snapshot: build ## backups and restores at GB=0.5,5; ONLY=growth, memory or tools (mysqldump and mydumper, on ROWS=n rows)
 	@$(GO) run ./testenv/benchsnapshot -failoverd $(BIN) -gb $(GB) -rows $(ROWS) $(if $(ONLY),-only $(ONLY))
+
+bench-sinks: ## how soon HAProxy and Route 53 have moved writers, with 200 products
+	$(GO) test -p 1 -run '^$$' -bench Fleet -benchtime 10x ./internal/follow/haproxy ./internal/follow/route53
 
 bench-proxy: build ## the proxy of failoverd follow beside HAProxy
 	@$(GO) run ./testenv/benchproxy

@@ -49,11 +49,11 @@ var arrows = map[string][]string{
 	"follow/proxy":     {"publish", "host/socket"},
 	// What a follower keeps up to date beside files: each knows one program.
 	"follow/consul":   {"publish", "host/config", "host/textfile", "follow/record"},
-	"follow/proxysql": {"publish", "host/config"},
+	"follow/proxysql": {"publish", "host/config", "follow/wire"},
 	"follow/record":   {"publish"},
 	"follow/rfc2136":  {"publish", "host/config", "follow/record"},
 	"follow/route53":  {"publish", "follow/record"},
-	"follow/haproxy":  {"publish"},
+	"follow/haproxy":  {"publish", "follow/wire"},
 	// The adapters. Each knows the interfaces that it fits and nothing of its siblings.
 	"mysql":        {"topology", "promote", "mysql/conn", "mysql/errant", "mysql/sqltext"},
 	"mysql/conn":   {"topology", "promote", "mysql/sqltext"},

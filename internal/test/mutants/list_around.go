@@ -109,7 +109,7 @@ var around = []Mutant{
 		Kill: []string{"./internal/watcher/hook", "-run", "^TestAFailingHook$"}},
 	{Name: "haproxy-keeps-old-sessions", Breaks: "A client that keeps its connection does not write to the old master.",
 		Edits: []Edit{{"internal/follow/haproxy/plan.go",
-			"if !slots[i].maint || slots[i].sessions > 0 {",
+			"if !slots[i].maint && !now.holding() || slots[i].maint && slots[i].sessions > 0 {",
 			"if false {"}, {"internal/follow/haproxy/plan.go",
 			"(slots[i].sessions == 0 || waited)",
 			"(slots[i].sessions >= 0 || waited)"}},
