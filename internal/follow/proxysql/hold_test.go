@@ -31,7 +31,8 @@ func TestWhatEndsAHold(t *testing.T) {
 	const stays, moved = "10 db1 ONLINE 1 500 1 it's the big one\n20", "10 db1 OFFLINE_HARD 1 500 1 it's the big one\n10 db2 ONLINE"
 	endsIn := func(seconds string) func(*admin, func()) {
 		return func(a *admin, _ func()) {
-			a.exec("UPDATE mysql_servers SET comment=rtrim(comment, '0123456789') || (strftime('%s','now') + "+seconds+") WHERE hostgroup_id=10", load)
+			a.exec("UPDATE mysql_servers SET comment=rtrim(comment, '0123456789') || (strftime('%s','now') + "+seconds+") WHERE hostgroup_id=10",
+				load)
 			mustSync(a.t, a, before)
 		}
 	}
