@@ -33,7 +33,7 @@ FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requiremen
 .PHONY: help build demo test test-short test-all lint check clean
 .PHONY: test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts upgrade mutants sim sim-day faults soak cover
 .PHONY: test-haproxy bench-sinks
-.PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-proxy screenshots release check-package
+.PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-proxy bench-clients screenshots release check-package
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "%s%s\n", n++ ? "\n" : "", substr($$0, 5)} \
@@ -145,6 +145,10 @@ bench-sinks: ## how soon HAProxy and Route 53 have moved writers, with 200 produ
 
 bench-proxy: build ## the proxy of failoverd follow beside HAProxy
 	@$(GO) run ./testenv/benchproxy
+
+bench-clients: SWITCHOVERS = 20
+bench-clients: build ## the errors of PHP, Node.js and Go clients of the proxy at SWITCHOVERS=n and KILLS=n (needs node and npm)
+	@$(GO) run ./testenv/benchclients -binary $(BIN) -switchovers $(SWITCHOVERS) -kills $(KILLS)
 
 ##@ Releases and upkeep
 

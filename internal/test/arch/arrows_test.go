@@ -173,11 +173,13 @@ var homes = map[string][]string{
 	"github.com/aws/": {"internal/object/s3", "internal/follow/route53", "testenv"},
 	"github.com/go-sql-driver/": {"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest",
 		"internal/mysql/checksum", "testenv", "testenv/stage", "testenv/benchsnapshot", "testenv/benchproxy", "testenv/campaign", "testenv/demo",
+		"testenv/benchclients",
 		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
 	"database/sql": {
 		"internal/mysql/variables",
 		"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest", "testenv/benchsnapshot",
 		"internal/mysql/checksum", "testenv/soak", "testenv", "testenv/stage", "testenv/benchproxy", "testenv/campaign", "testenv/demo",
+		"testenv/benchclients",
 		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
 	"github.com/go-mysql-org/": {"internal/mysql", "internal/mysql/summary", "internal/mysql/errant", "internal/rewind", "internal/mysql/dump",
 		"internal/mysql/load", "internal/mysql/changes", "testenv/farm"},

@@ -25,9 +25,10 @@ import (
 
 // proxied is an application that knows one address. It keeps its connections.
 type proxied struct {
-	t    *testing.T
-	addr string
-	pool *sql.DB
+	t        *testing.T
+	addr     string
+	pool     *sql.DB
+	follower *testenv.Program
 }
 
 // startProxy starts a follower that is nothing but a proxy.
@@ -51,15 +52,16 @@ func startProxy(t *testing.T, s *stage.Stage) *proxied {
 		assert.NoError(t, p.Stop(5*time.Second))
 		t.Log(p.Output())
 	})
-	application := &proxied{t: t, addr: addr}
-	application.pool = application.open()
+	application := &proxied{t: t, addr: addr, follower: p}
+	application.pool = application.open("")
 	return application
 }
 
-func (p *proxied) open() *sql.DB {
+// open makes a pool. tls is the driver's name for a way to use TLS, or empty.
+func (p *proxied) open(tls string) *sql.DB {
 	config := mysql.NewConfig()
 	config.User, config.Passwd, config.DBName = testenv.Accounts.App.User, testenv.Accounts.App.Password, testenv.Database
-	config.Net, config.Addr = "tcp", p.addr
+	config.Net, config.Addr, config.TLSConfig = "tcp", p.addr, tls
 	config.Logger = &mysql.NopLogger{} // it tells of each idle connection that it finds closed
 	connector, err := mysql.NewConnector(config)
 	require.NoError(p.t, err)
@@ -150,7 +152,7 @@ func TestClientsOfTheProxyNoticeNoFailover(t *testing.T) {
 			old := s.Master(t.Context())
 			c.breaks(old)
 			newcomers := make(chan map[int]int, 1)
-			go func() { newcomers <- application.write(application.open()) }() // they connect while there is no master
+			go func() { newcomers <- application.write(application.open("")) }() // they connect while there is no master
 			e2e.AwaitEpoch(t, s, c.epoch)
 			moved(c.epoch)
 			master := s.Master(t.Context())
@@ -172,6 +174,7 @@ func TestClientsOfTheProxyNoticeNoFailover(t *testing.T) {
 		everyWriteAt(s.Master(t.Context()), application.pool)
 	})
 	whole()
+	written += announcedSwitchovers(t, s, application, moved, whole)
 	for _, server := range s.Chain.Servers {
 		require.Eventually(t, func() bool {
 			var there int

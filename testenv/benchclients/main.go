@@ -1,0 +1,76 @@
+// Command benchclients counts the errors that applications get through the proxy of failoverd follow, during switchovers and when the
+// master is killed. Real drivers make transactions all the time and retry nothing. It fails when a switchover costs more than is promised.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+// options are the command's flags.
+type options struct {
+	binary             string
+	switchovers, kills int
+	rest               time.Duration
+	dir                string
+}
+
+func main() {
+	var o options
+	flag.StringVar(&o.binary, "binary", "bin/failoverd", "the program that is measured")
+	flag.IntVar(&o.switchovers, "switchovers", 20, "how many switchovers are made")
+	flag.IntVar(&o.kills, "kills", 5, "how many masters are killed after them")
+	flag.DurationVar(&o.rest, "rest", 100*time.Millisecond, "how long a connection rests after a request, on average")
+	flag.StringVar(&o.dir, "dir", "", "a directory in which the logs are kept")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := bench(ctx, o); err != nil {
+		fmt.Fprintln(os.Stderr, "benchclients:", err)
+		os.Exit(1)
+	}
+}
+
+func say(text string) { fmt.Fprintln(os.Stderr, text) }
+
+func bench(ctx context.Context, o options) (err error) {
+	programs, err := findPrograms(ctx)
+	if err != nil {
+		return err
+	}
+	d, err := deploy(ctx, o)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, d.close()) }()
+	apps := applications()
+	stop, err := programs.start(ctx, d, apps, o.rest)
+	if err != nil {
+		return err
+	}
+	events, err := d.play(ctx, apps, o)
+	stop()
+	if err != nil {
+		return err
+	}
+	stored, err := d.stored(ctx)
+	if err != nil {
+		return err
+	}
+	var rows []row
+	for _, app := range apps {
+		rows = append(rows, judge(app.kind, app.transactions(), events, stored))
+	}
+	fmt.Print(table(rows, o))
+	var missed []error
+	for _, r := range rows {
+		missed = append(missed, r.missed...)
+	}
+	return errors.Join(missed...)
+}
