@@ -66,7 +66,7 @@ func (c *cli) sayLags(products []api.Product) {
 		behind := false
 		for _, s := range p.Servers {
 			if s.Seat != topology.Master && s.Up {
-				lags, behind = append(lags, s.Name+" "+lagInSeconds(s)), behind || s.LagMs == nil || *s.LagMs >= behindMs
+				lags, behind = append(lags, s.Name+" "+p.LagText(s)), behind || s.LagMs == nil || *s.LagMs >= behindMs
 			}
 		}
 		switch {
@@ -80,11 +80,4 @@ func (c *cli) sayLags(products []api.Product) {
 	if prompt > 0 {
 		c.say(several(prompt, "product")+": ", fmt.Sprintf("lag: less than %d s at every replica that answers", behindMs/1000))
 	}
-}
-
-func lagInSeconds(s api.Server) string {
-	if s.LagMs == nil {
-		return "unknown"
-	}
-	return console.Age(*s.LagMs)
 }

@@ -336,7 +336,7 @@ func (c *cli) finished(state api.PlanState, output format) error {
 			withHint("\"failoverd explain %s\" shows how the chain is now", e.Product)
 	}
 	if output == asTable {
-		text := fmt.Sprintf("%s of %s is done", e.What, e.Product)
+		text := fmt.Sprintf("%s of %s is done", e.Purpose.Name(promote.Kind(e.What)), e.Product)
 		if e.To != "" && promote.Kind(e.What).Promotes() {
 			text = fmt.Sprintf("%s is the master of %s, epoch %d", e.To, e.Product, e.Epoch)
 		}

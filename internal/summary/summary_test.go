@@ -2,6 +2,7 @@ package summary_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -338,9 +339,11 @@ func TestAFailoverStaysForADayAfterTheChainIsWholeAgain(t *testing.T) {
 	// A busy fleet pushes the entries out of the history, and the watchers restart from a snapshot.
 	pass := func(d time.Duration) {
 		s.c.Now = s.c.Now.Add(d)
-		for range journal.HistoryKept + 1 {
+		for range journal.HistoryKept/2 + 1 {
+			s.do(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Observe}})
 			s.do(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Auto}})
 		}
+		require.False(t, slices.ContainsFunc(s.state.History, func(e journal.Entry) bool { return e.Plan != 0 }))
 		s.state = s.state.Clone()
 	}
 	pass(72 * time.Hour)
@@ -414,4 +417,29 @@ func TestTheHistoryNamesWhatAPlanWasFor(t *testing.T) {
 		titles = append(titles, e.What+": "+e.Title())
 	}
 	assert.Equal(t, []string{"maintain: start of maintenance c", "maintain: end of maintenance c", "mend: rewind c"}, titles)
+}
+
+// BenchmarkAFleet makes the summaries of 200 products from a full history, as one status does.
+func BenchmarkAFleet(b *testing.B) {
+	state, now := journal.New(), time.Now()
+	seen := map[string]*topology.Assessment{}
+	for i := range 200 {
+		name := fmt.Sprint("p", i)
+		chain := topology.Chain{Product: name, Policy: topology.DefaultPolicy(), Mode: topology.Auto,
+			Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In}}}
+		view := topology.View{Sightings: map[string]topology.Sighting{"a": {Contact: topology.Answered, Facts: &topology.Facts{}}}}
+		state.Products[name] = &journal.Product{Chain: chain}
+		seen[name] = topology.Case{Chain: chain, Watchers: 1, Views: []topology.View{view}, Now: now}.Digest()
+	}
+	for i := range journal.HistoryKept {
+		e := journal.Entry{At: now, Product: fmt.Sprint("p", i%200), What: "failover", Result: journal.ResultDone, From: "b", To: "a"}
+		state.History, state.Earlier = append(state.History, e), append(state.Earlier, e)
+	}
+	for b.Loop() {
+		pasts := state.Pasts()
+		for name, p := range state.Products {
+			summary.Of(summary.Situation{Seen: seen[name], Verdict: topology.Verdict{Rule: topology.RuleHealthy, Action: topology.None},
+				Product: p, Past: pasts[name]})
+		}
+	}
 }

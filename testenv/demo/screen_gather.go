@@ -75,7 +75,7 @@ func (s *screen) askHistory(ctx context.Context) ([]journal.Entry, error) {
 
 // entryText is a journal entry in one line.
 func entryText(e journal.Entry) (console.Style, string) {
-	look, text := console.Plain, e.What
+	look, text := console.Plain, e.Purpose.Name(promote.Kind(e.What))
 	if e.From != "" {
 		look, text = console.Bold, fmt.Sprintf("%s %s → %s: epoch %d", text, e.From, e.To, e.Epoch)
 	}

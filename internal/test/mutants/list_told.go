@@ -1,0 +1,19 @@
+package mutants
+
+var summaries = []string{"./internal/summary"}
+
+// told are the defects of what the person on call is told.
+var told = []Mutant{
+	{Name: "no-loss-without-proof", Breaks: "A failover is said to have lost nothing only if the product was protected.",
+		Edits: []Edit{{"internal/topology/last_protection.go", `Held: why == "",`, `Held: true,`}},
+		Kill:  summaries},
+	{Name: "writes-work-by-old-facts", Breaks: "Writes are said to work only after a recent status probe.",
+		Edits: []Edit{{"internal/topology/writes.go", " || m.factsAge > looksTooOld {", " {"}},
+		Kill:  summaries},
+	{Name: "forget-the-failover", Breaks: "A failover stays in the summary when it has left the history.",
+		Edits: []Edit{{"internal/journal/past.go", "keep := e.FailedOver() || ", "keep := "}},
+		Kill:  summaries},
+	{Name: "message-by-an-old-look", Breaks: "A message takes no answer from before its news.",
+		Edits: []Edit{{"internal/notify/incident/answers.go", "seen.At.Before(since) || ", ""}},
+		Kill:  []string{"./internal/notify/incident"}},
+}
