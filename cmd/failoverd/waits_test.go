@@ -233,7 +233,9 @@ func TestAnOrderThatCannotBeFollowedSaysThatItGoesOn(t *testing.T) {
 		{"server add shop db3 10.0.0.3 -y", "/admit", nil, []string{"a leader goes on with it", "no sign of life", "the same command"}},
 	} {
 		s := newShell(t)
-		s.backend.Waiting = "db2 is behind"
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		s.ctx, s.backend.Waiting = ctx, "db2 is behind"
 		frozen := make(chan struct{})
 		freeze := sync.OnceFunc(func() { close(frozen) })
 		front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -20,6 +20,7 @@ import (
 func TestWithoutQuorumNothingIsPromoted(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{})
 	ctx := t.Context()
+	t.Run("commands look past a frozen leader", func(t *testing.T) { lookPastAFrozenLeader(t, s) })
 	master := s.Master(ctx)
 	stopped := 0
 	for _, w := range s.Watchers {
