@@ -96,6 +96,7 @@ func TestTyposGetASuggestion(t *testing.T) {
 		"add-sever shop":           `did you mean "failoverd server add"?`,
 		"mark-dead shop db2":       `did you mean "failoverd server mark-dead"?`,
 		"backup list shop":         `did you mean "failoverd backup ls"?`,
+		"snapshot list shop":       `did you mean "failoverd snapshot ls"?`,
 		"server rebiuld shop -y":   `did you mean "failoverd server rebuild"?`,
 		"watchers remvoe w3":       `did you mean "failoverd watchers remove"?`,
 		"watchers join w4":         `did you mean "failoverd watchers add"?`,

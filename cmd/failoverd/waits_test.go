@@ -226,8 +226,8 @@ func TestAnOrderThatCannotBeFollowedSaysThatItGoesOn(t *testing.T) {
 		answer any
 		says   []string
 	}{
-		{"switchover shop -y --wait 10ms", "none", nil, []string{"goes on without this command", "db2 is behind", "failoverd explain shop"}},
-		{"switchover shop -y --wait 1h", "/plans/1", nil, []string{"outcome of plan 1 is unknown", "no sign of life", "failoverd wait 1"}},
+		{"wait 1 --wait 10ms", "none", nil, []string{"goes on without this command", "db2 is behind", "failoverd explain shop"}},
+		{"wait 1 --wait 1h", "/plans/1", nil, []string{"outcome of plan 1 is unknown", "no sign of life", "failoverd wait 1"}},
 		{"verify shop --wait 1ms", "/verify", comparing, []string{"goes on without this command", progress, "--cancel"}},
 		{"rolling-restart shop --last --wait 1ms", "/rolling-restart", rolling, []string{"goes on without", rolling.Waiting, "--last"}},
 		{"server add shop db3 10.0.0.3 -y", "/admit", nil, []string{"a leader goes on with it", "no sign of life", "the same command"}},
@@ -236,6 +236,7 @@ func TestAnOrderThatCannotBeFollowedSaysThatItGoesOn(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		s.ctx, s.backend.Waiting = ctx, "db2 is behind"
+		s.run("switchover shop --yes --wait 0")
 		frozen := make(chan struct{})
 		freeze := sync.OnceFunc(func() { close(frozen) })
 		front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
