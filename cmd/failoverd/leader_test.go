@@ -124,6 +124,8 @@ func TestWithoutALeaderAnAnswerIsSaidToBeOld(t *testing.T) {
 		_, _, errs := s.run(line)
 		assert.Contains(t, errs, "no leader was found: this is what w1 knows", line)
 	}
+	_, out, _ := s.run("status --attention")
+	assert.NotContains(t, out, "all are healthy")
 	frozen, _ := frozenPeer(t)
 	s.retryFor = time.Minute
 	code, out, _ := s.run("check quorum -t 2s --endpoints " + s.server.URL + "," + frozen)

@@ -99,6 +99,10 @@ func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter,
 	if status.Brake.Holds || status.Brake.Mode != journal.BrakeWatch {
 		c.sayBrake(status.Brake)
 	}
+	if len(status.Products) == 0 && status.Total > 0 && wanted.Attention && !status.Leads {
+		c.printf("%s; only a leader can tell which of them are healthy\n", several(status.Total, "product"))
+		return nil
+	}
 	if len(status.Products) == 0 && status.Total > 0 && wanted.Attention && wanted.Find == "" && len(wanted.Products) == 0 {
 		c.printf("%s, and all are healthy\n", several(status.Total, "product"))
 		return nil

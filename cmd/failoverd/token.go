@@ -87,7 +87,7 @@ func (c *cli) printTokens(tokens []api.TokenInfo) {
 		c.println("There are no tokens. \"failoverd token create\" makes one.")
 		return
 	}
-	var t table
+	t := table{whole: 1}
 	t.head("ID", "ROLES", "PRODUCT", "STATE", "HOST", "EXPIRES", "CREATED BY")
 	for _, token := range tokens {
 		t.row(plain(token.ID), plain(journal.JoinRoles(token.Roles, ",")), plain(token.Product), plain(string(token.State)), plain(token.Host),
