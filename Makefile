@@ -34,6 +34,7 @@ FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requiremen
 .PHONY: test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts upgrade mutants sim sim-day faults soak cover
 .PHONY: test-haproxy bench-sinks
 .PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-proxy bench-clients screenshots release check-package
+.PHONY: test-limits
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "%s%s\n", n++ ? "\n" : "", substr($$0, 5)} \
@@ -88,6 +89,9 @@ test-rolling: ## a rolling restart of real servers under writes, with a stop, a 
 
 test-haproxy: ## switchovers of real servers under clients of a real HAProxy
 	$(GO) test ./testenv/e2e/follow -count=1 -v -run HAProxy -haproxy-switchovers 10
+
+test-limits: ## YAML files at and past the limits, through every command that reads one, under a cap of 256 MB
+	$(GO) test ./cmd/failoverd -count=1 -v -run 'Oversized|LargestInventory' -all-limits
 
 test-hosts: ## four Debian hosts under systemd, from getting started to power loss (needs root); ONLY=expression
 	$(GO) test ./testenv/hosts -run '^TestScenarios$$' -count=1 -timeout 3h -v -hosts -only '$(value ONLY)'

@@ -78,7 +78,8 @@ func (c *cli) apply(ctx context.Context, a application) error {
 	if err != nil {
 		return err
 	}
-	ask := api.InventoryRequest{Inventory: string(source), DryRun: true}
+	// An older watcher would read the file itself differently: only its first document, and 010 as 8.
+	ask := api.InventoryRequest{Inventory: inventory.Print(chains), DryRun: true}
 	if a.prune {
 		present, err := client.Inventory(ctx)
 		if err != nil {
@@ -133,8 +134,7 @@ func (c *cli) applyChange(ctx context.Context, client *api.Client, a application
 
 func (c *cli) readInventory(ctx context.Context, path string) ([]byte, error) {
 	if path == "-" {
-		text, err := io.ReadAll(c.input(ctx))
-		return textfile.Decode(text), err
+		return textfile.ReadFrom("standard input", c.input(ctx))
 	}
 	return textfile.Read(path)
 }

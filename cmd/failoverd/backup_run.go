@@ -45,6 +45,7 @@ a large server is restored faster: every base.every, and when it gets SIGUSR1.`,
 			if err != nil {
 				return usageError(err)
 			}
+			c.warnAboutFile(cfg.Warnings)
 			if base && (!once || cfg.Base.Dir == "") {
 				return usagef("--base needs --once, and base.dir in %s: a directory with room for all of the server's files", path)
 			}

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/host/duration"
 )
 
 func TestTheTopLevelHelpFitsOneScreen(t *testing.T) {
@@ -147,12 +149,12 @@ func TestDurations(t *testing.T) {
 		"0": 0, "0d": 0, "250ms": 250 * time.Millisecond, "-1s": -time.Second,
 		"30d": 720 * time.Hour, "1.5d": 36 * time.Hour, "1d12h30m": 36*time.Hour + 30*time.Minute,
 	} {
-		got, err := parseDuration(text)
+		got, err := duration.Parse(text)
 		require.NoError(t, err, text)
 		assert.Equal(t, want, got, text)
 	}
 	for _, text := range []string{"", "d", "30", "1d12", "1d-1h", "-1d", "1d1d", "1h1d", "1..d", "2days", "106752d", "106751d24h"} {
-		_, err := parseDuration(text)
+		_, err := duration.Parse(text)
 		assert.Error(t, err, "%q", text)
 	}
 }

@@ -44,6 +44,7 @@ reload fails. When all sources are away the last good config stays in force.`,
 			if err != nil {
 				return usageError(err)
 			}
+			c.warnAboutFile(cfg.Warnings)
 			for _, text := range proxies {
 				p, err := proxy.Parse(text)
 				if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/failoverd/failoverd/internal/host/duration"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
@@ -28,7 +29,7 @@ func (s *since) parse(cmd *cobra.Command, now time.Time, n *int) error {
 	if !cmd.Flags().Changed("number") {
 		*n = journal.HistoryKept
 	}
-	if length, err := parseDuration(s.text); err == nil && length > 0 {
+	if length, err := duration.Parse(s.text); err == nil && length > 0 {
 		s.at = now.Add(-length)
 	} else if s.at, err = time.Parse(time.DateOnly, s.text); err != nil {
 		if s.at, err = moment(s.text, now); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/host/duration"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
@@ -19,7 +20,7 @@ var layouts = []struct {
 
 // later reads a time to come: RFC 3339, a length of time from now, or local time.
 func later(text string, now time.Time) (time.Time, error) {
-	if length, err := parseDuration(text); err == nil && length > 0 {
+	if length, err := duration.Parse(text); err == nil && length > 0 {
 		return now.Add(length), nil
 	}
 	if at, err := time.Parse(time.RFC3339, text); err == nil {

@@ -37,6 +37,7 @@ leave the flag in place: a watcher that lost its disk could found a second clust
 			if err != nil {
 				return usageError(err)
 			}
+			c.warnAboutFile(cfg.Warnings)
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			service, err := serve.Prepare(ctx, cfg)

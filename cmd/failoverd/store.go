@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goccy/go-yaml"
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api/console"
@@ -18,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/app/serve"
 	"github.com/failoverd/failoverd/internal/follow"
 	"github.com/failoverd/failoverd/internal/host/config"
-	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/host/yamlfile"
 	"github.com/failoverd/failoverd/internal/object/s3"
 )
 
@@ -196,25 +195,18 @@ func (c *cli) printExamined(all []examined, role string) {
 
 // storesIn are the stores that a configuration names, and the role of the service that it is for.
 func storesIn(path string) (role string, stores []config.DumpStore, err error) {
-	text, err := textfile.Read(path)
+	file, err := yamlfile.Read(path)
 	if err != nil {
 		return "", nil, fmt.Errorf("configuration: %w", err)
 	}
-	var keys struct { // each is in one kind of file alone
-		Raft    any `yaml:"raft"`
-		Product any `yaml:"product"`
-	}
-	if err := yaml.Unmarshal(text, &keys); err != nil {
-		return "", nil, fmt.Errorf("%s: %s", path, yaml.FormatError(err, false, true))
-	}
-	switch {
-	case keys.Raft != nil:
+	switch { // each key is in one kind of file alone
+	case file.Has("raft"):
 		cfg, err := config.Load(path)
 		if err != nil {
 			return "", nil, err
 		}
 		return "watcher", plainStores(serve.Stores(cfg)), nil
-	case keys.Product != nil:
+	case file.Has("product"):
 		cfg, err := config.LoadDump(path)
 		return "dump", cfg.Stores, err
 	}

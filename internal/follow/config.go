@@ -1,19 +1,18 @@
 package follow
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/goccy/go-yaml"
 
 	"github.com/failoverd/failoverd/internal/follow/answer"
 	"github.com/failoverd/failoverd/internal/follow/consul"
@@ -24,6 +23,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/route53"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/host/yamlfile"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/publish"
 )
@@ -76,6 +76,11 @@ type Config struct {
 	// MustWrite lets Noop fail when this process may not write to the directory of a target.
 	MustWrite bool      `yaml:"-"`
 	Out       io.Writer `yaml:"-"`
+	// Warnings are about values that may not be what the writer of the file meant.
+	Warnings []error `yaml:"-"`
+
+	// cacheDirName is a relative CacheDir as it is written.
+	cacheDirName string
 }
 
 // TLS names PEM files. Empty ones mean the system's CAs, and no client
@@ -111,17 +116,13 @@ type Target struct {
 	DNS      *rfc2136.Config  `yaml:"dns"`
 	Route53  *route53.Config  `yaml:"route53"`
 	HAProxy  *haproxy.Config  `yaml:"haproxy"`
+
+	// pathName is a relative Path as it is written.
+	pathName string
 }
 
-// Mode is a file mode as it is written, in octal, with or without quotes. YAML
-// itself would read 0640 as the number 416.
+// Mode is a file mode as it is written, in octal, with or without quotes.
 type Mode string
-
-// UnmarshalYAML keeps the text as it is; Config's check judges it.
-func (m *Mode) UnmarshalYAML(text []byte) error {
-	*m = Mode(strings.Trim(strings.TrimSpace(string(text)), `"'`))
-	return nil
-}
 
 const (
 	defaultPoll    = time.Second
@@ -132,25 +133,33 @@ const (
 	maxDelay = 40 * time.Second
 )
 
-// Load reads a config file. Unknown fields and wrong values are errors that show
-// the line.
+// Load reads a config file. Unknown fields and wrong values are errors that name the line.
 func Load(path string) (Config, error) {
-	source, err := textfile.Read(path)
+	source, err := yamlfile.Read(path)
 	if err != nil {
 		return Config{}, err
 	}
-	if err := textfile.Check(source); err != nil {
-		return Config{}, fmt.Errorf("%s: %w", path, err)
-	}
 	var cfg Config
-	if err := yaml.UnmarshalWithOptions(source, &cfg, yaml.Strict()); err != nil && !errors.Is(err, io.EOF) {
-		return Config{}, fmt.Errorf("%s: %s", path, yaml.FormatError(err, false, true))
+	if cfg.Warnings, err = source.Decode(&cfg); err != nil {
+		return Config{}, err
 	}
+	dir, err := filepath.Abs(filepath.Dir(path))
+	if err != nil {
+		return Config{}, err
+	}
+	cfg.resolveAddresses(dir)
 	if wrong := cfg.check(); wrong != nil {
-		return Config{}, fmt.Errorf("%s:%d: %w", path, textfile.LineOf(source, wrong.place), wrong)
+		return Config{}, source.ErrorAt(wrong.place, wrong.Error())
+	}
+	warnings := cfg.resolvePaths(dir)
+	for _, w := range warnings[:min(len(warnings), maxWarnings)] {
+		cfg.Warnings = append(cfg.Warnings, source.ErrorAt(w.place, w.Error()))
 	}
 	return cfg, nil
 }
+
+// maxWarnings is how many paths of one file get a warning.
+const maxWarnings = 20
 
 // validationError is a value that is wrong, and its place as a YAML path.
 type validationError struct {
@@ -205,14 +214,14 @@ func (c *Config) check() *validationError {
 		if field, why := t.check(); field != "" {
 			return &validationError{fmt.Sprintf("$.targets[%d].%s", i, field), why}
 		}
-		if names[t.name()] {
+		if names[t.name()] || names[t.Path] {
 			field := "path"
 			if section, _ := t.sink(); section != "" {
 				field = section
 			}
 			return &validationError{fmt.Sprintf("$.targets[%d].%s", i, field), "is another target's too"}
 		}
-		names[t.name()] = true
+		names[t.name()], names[cmp.Or(t.Path, t.name())] = true, true
 	}
 	return nil
 }

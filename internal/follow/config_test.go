@@ -60,17 +60,17 @@ func TestLoad(t *testing.T) {
 
 func TestLoadShowsTheLine(t *testing.T) {
 	for name, c := range map[string]struct{ old, new, want string }{
-		"an unknown field":    {"cacheDir:", "cachedir:", `[9:1] unknown field "cachedir"`},
-		"an unknown subfield": {"    check:", "    chekc:", `[15:5] unknown field "chekc"`},
-		"a wrong type":        {"poll: 2s", "poll: [2s]", "[10:"},
+		"an unknown field":    {"cacheDir:", "cachedir:", `follow.yaml:9: unknown field "cachedir"`},
+		"an unknown subfield": {"    check:", "    chekc:", `follow.yaml:15: unknown field "chekc"`},
+		"a wrong type":        {"poll: 2s", "poll: [2s]", "follow.yaml:10: poll: want a single value"},
 		"a bad duration":      {"timeout: 20s", "timeout: 20 parsecs", "20 parsecs"},
-		"broken YAML":         {"tls:\n", "tls: {\n", "["},
+		"broken YAML":         {"tls:\n", "tls: {\n", "begins in line 7"},
 		"a bad mode":          {"mode: 0640", "mode: rw-r--r--", "follow.yaml:14: targets[0].mode"},
 		"a bad endpoint":      {"https://w2:8443", "w2:8443", "follow.yaml:5: endpoints[1]"},
 		"no template":         {"template: /etc/failoverd/app.tmpl\n    ", "", "follow.yaml:18: targets[1].template: is missing"},
 		"the same path twice": {"/etc/app.json", "/etc/haproxy/haproxy.cfg", "follow.yaml:19: targets[1].path"},
 		"no cache directory":  {"cacheDir: /var/lib/failoverd\n", "", "cacheDir: targets need one"},
-		"half a certificate":  {"  ca: /etc/failoverd/ca.pem", "  cert: /x", "follow.yaml:8: tls: cert and key"},
+		"half a certificate":  {"  ca: /etc/failoverd/ca.pem", "  cert: /x", "follow.yaml:7: tls: cert and key"},
 		"no keys":             {"publicKeys: [/etc/failoverd/publish.pub]\n", "", "publicKeys: no key is given"},
 		"half a proxy":        {"poll: 2s", "proxies: [{writer: 3306}]", "follow.yaml:10: proxies[0].writer: is not HOST:PORT"},
 		"two at one port": {"poll: 2s", "proxies: [{writer: 127.0.0.1:1}, {readers: 127.0.0.1:1}]",

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -162,7 +163,7 @@ func (c *Config) names() []string {
 // identity names this follower among those that share its certificate and its address.
 func identity(cfg Config) (id, machine string) {
 	machine, _ = os.Hostname() // without a name it is told apart by the rest
-	parts := append([]string{machine, cfg.CacheDir}, cfg.names()...)
+	parts := append([]string{machine, cmp.Or(cfg.cacheDirName, cfg.CacheDir)}, cfg.names()...)
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
 	return hex.EncodeToString(sum[:6]), machine
 }

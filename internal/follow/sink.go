@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -86,7 +87,7 @@ func (t Target) name() string {
 	if _, sink := t.sink(); sink != nil {
 		return sink.Name()
 	}
-	return t.Path
+	return cmp.Or(t.pathName, t.Path)
 }
 
 // sync brings the sink up to date.

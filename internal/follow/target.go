@@ -82,7 +82,7 @@ func (t *target) write(ctx context.Context, head *publish.Head) (changed bool, e
 	}
 	hash := contentHash(next.content)
 	same := old.same(next)
-	if same && t.state.running(t.Path) == hash && (t.service == nil || t.started) {
+	if same && t.state.running(t.name()) == hash && (t.service == nil || t.started) {
 		return false, nil
 	}
 	if !same {
@@ -96,7 +96,7 @@ func (t *target) write(ctx context.Context, head *publish.Head) (changed bool, e
 		}
 		return false, t.rollBack(ctx, old, version, err)
 	}
-	t.state.setRunning(t.Path, hash)
+	t.state.setRunning(t.name(), hash)
 	return true, nil
 }
 
@@ -190,18 +190,18 @@ func (t *target) reload(ctx context.Context, version uint64) error {
 // rollBack returns the error to report, which says how the way back went.
 func (t *target) rollBack(ctx context.Context, old file, version uint64, reloadErr error) error {
 	if err := old.restore(); err != nil {
-		t.state.setRunning(t.Path, "")
+		t.state.setRunning(t.name(), "")
 		return fmt.Errorf("%w; putting the old file back failed too: %w", reloadErr, err)
 	}
 	if !old.exists && t.service != nil {
-		t.state.setRunning(t.Path, "")
+		t.state.setRunning(t.name(), "")
 		return fmt.Errorf("%w; there is no older file to run it with", reloadErr)
 	}
 	if err := t.reload(ctx, version); err != nil {
-		t.state.setRunning(t.Path, "") // the old file must be reloaded when it is wanted again
+		t.state.setRunning(t.name(), "") // the old file must be reloaded when it is wanted again
 		return fmt.Errorf("%w; the old file is back, but the reload with it failed too: %w", reloadErr, err)
 	}
-	t.state.setRunning(t.Path, contentHash(old.content))
+	t.state.setRunning(t.name(), contentHash(old.content))
 	return fmt.Errorf("%w; the old file is back and reloaded", reloadErr)
 }
 

@@ -29,18 +29,16 @@
 package inventory
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/netip"
 	"regexp"
 	"slices"
-	"strings"
 
-	"github.com/goccy/go-yaml"
-
-	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/host/duration"
+	"github.com/failoverd/failoverd/internal/host/yamlfile"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -55,27 +53,36 @@ type product struct {
 	Acks         *int                 `yaml:"acks"` // 0 is given on purpose, and wrong
 	Rebuild      topology.RebuildMode `yaml:"rebuild"`
 	SyncRelayLog bool                 `yaml:"syncRelayLog"`
-	// The durations are read as text: the YAML package loses the place of a
-	// text unmarshaler's error.
-	MaxLoss       string            `yaml:"maxLoss"`
-	MaxApplyLag   string            `yaml:"maxApplyLag"`
-	AloneAfter    string            `yaml:"aloneAfter"`
-	DeadAfter     string            `yaml:"deadAfter"`
-	LinkDeadAfter string            `yaml:"linkDeadAfter"`
-	KillAfter     string            `yaml:"killAfter"`
-	VerifyEvery   string            `yaml:"verifyEvery"`
-	HoldDown      string            `yaml:"holdDown"`
-	ProbeEvery    string            `yaml:"probeEvery"`
-	WriteProbe    string            `yaml:"writeProbe"`
-	HangAfter     string            `yaml:"hangAfter"`
-	Servers       []topology.Server `yaml:"servers"`
+	// The durations are read as text, because one that is written differs from one that is left out.
+	MaxLoss       string   `yaml:"maxLoss"`
+	MaxApplyLag   string   `yaml:"maxApplyLag"`
+	AloneAfter    string   `yaml:"aloneAfter"`
+	DeadAfter     string   `yaml:"deadAfter"`
+	LinkDeadAfter string   `yaml:"linkDeadAfter"`
+	KillAfter     string   `yaml:"killAfter"`
+	VerifyEvery   string   `yaml:"verifyEvery"`
+	HoldDown      string   `yaml:"holdDown"`
+	ProbeEvery    string   `yaml:"probeEvery"`
+	WriteProbe    string   `yaml:"writeProbe"`
+	HangAfter     string   `yaml:"hangAfter"`
+	Servers       []server `yaml:"servers"`
+}
+
+// server has those fields of a topology.Server that a person writes.
+type server struct {
+	Name    string              `yaml:"name"`
+	Host    string              `yaml:"host"`
+	Port    int                 `yaml:"port"`
+	Zone    string              `yaml:"zone"`
+	Seat    topology.Seat       `yaml:"seat"`
+	Promote topology.Preference `yaml:"promote"`
 }
 
 const defaultPort = 3306
 
 // chain fills in the defaults, so that only what differs need be written.
 func (p product) chain(name string) (topology.Chain, *misfit) {
-	chain := topology.Chain{Product: name, Policy: topology.DefaultPolicy(), Servers: p.Servers, Mode: topology.Observe}
+	chain := topology.Chain{Product: name, Policy: topology.DefaultPolicy(), Mode: topology.Observe}
 	if p.Durability != "" {
 		chain.Policy.Durability = p.Durability
 	}
@@ -108,21 +115,24 @@ func (p product) chain(name string) (topology.Chain, *misfit) {
 		if field.text == "" {
 			continue
 		}
-		if err := field.value.UnmarshalText([]byte(field.text)); err != nil {
-			return chain, &misfit{placeOfProduct(name) + "." + field.name, fmt.Sprintf("product %s: %s: %v", name, field.name, err)}
+		length, err := duration.Parse(field.text)
+		if err != nil {
+			return chain, &misfit{placeOfProduct(name) + "." + field.name,
+				fmt.Sprintf("product %s: %s: %q is %v", name, field.name, field.text, err)}
 		}
+		*field.value = topology.Duration(length)
 	}
 	// A timeout that a person wrote wins over the early kill. The policy alone cannot tell one that equals its default.
 	if (p.DeadAfter != "" || p.LinkDeadAfter != "") && chain.Policy.KillAfter == 0 && usualTimeouts(chain.Policy) {
 		chain.Policy.KillAfter = chain.Policy.DeadAfter
 	}
-	for i := range chain.Servers {
-		if chain.Servers[i].Promote == topology.PromoteNeutral {
-			chain.Servers[i].Promote = ""
+	chain.Servers = slices.Grow(chain.Servers, len(p.Servers))
+	for _, s := range p.Servers {
+		if s.Promote == topology.PromoteNeutral {
+			s.Promote = ""
 		}
-		if chain.Servers[i].Port == 0 {
-			chain.Servers[i].Port = defaultPort
-		}
+		chain.Servers = append(chain.Servers,
+			topology.Server{Name: s.Name, Host: s.Host, Port: cmp.Or(s.Port, defaultPort), Zone: s.Zone, Seat: s.Seat, Promote: s.Promote})
 	}
 	return chain, check(chain)
 }
@@ -138,19 +148,23 @@ func placeOfProduct(name string) string { return fmt.Sprintf("$.products.'%s'", 
 // an error is about the first thing that is wrong and starts with "NAME:LINE: ".
 // A key with nothing under "products:" gives an empty inventory.
 func Parse(name string, source []byte) ([]topology.Chain, error) {
-	source = textfile.Decode(source)
-	if err := textfile.Check(source); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+	text, err := yamlfile.Parse(name, source)
+	if err != nil {
+		return nil, err
 	}
 	var f file
-	if err := yaml.UnmarshalWithOptions(source, &f, yaml.Strict()); err != nil && !errors.Is(err, io.EOF) {
-		return nil, syntaxError(name, err)
+	doubts, err := text.Decode(&f)
+	if err != nil {
+		return nil, err
+	}
+	if len(doubts) > 0 { // no service needs this file to start, so its writer can be asked
+		return nil, doubts[0]
 	}
 	var chains []topology.Chain
 	for _, productName := range slices.Sorted(maps.Keys(f.Products)) {
 		chain, wrong := f.Products[productName].chain(productName)
 		if wrong != nil {
-			return nil, fmt.Errorf("%s:%d: %w", name, textfile.LineOf(source, wrong.place), wrong)
+			return nil, text.ErrorAt(wrong.place, wrong.why)
 		}
 		chains = append(chains, chain)
 	}
@@ -159,26 +173,13 @@ func Parse(name string, source []byte) ([]topology.Chain, error) {
 
 // SaysNone tells an inventory that says it has no products, "products: {}", from an empty one.
 func SaysNone(source []byte) bool {
-	var f struct {
-		Products map[string]any `yaml:"products"`
+	text, err := yamlfile.Parse("", source)
+	if err != nil {
+		return false
 	}
-	return yaml.Unmarshal(textfile.Decode(source), &f) == nil && f.Products != nil && len(f.Products) == 0
-}
-
-// syntaxError puts the line in front and the excerpt behind.
-func syntaxError(name string, err error) error {
-	line := 1
-	var located yaml.Error
-	if !errors.As(err, &located) || located.GetToken() == nil {
-		return fmt.Errorf("%s:%d: %w", name, line, err)
-	}
-	line = located.GetToken().Position.Line
-	text := strings.TrimRight(yaml.FormatError(err, false, true), "\n")
-	// The formatter's own "[line:column] " would say the same again.
-	if _, rest, ok := strings.Cut(text, "] "); ok && strings.HasPrefix(text, "[") {
-		text = rest
-	}
-	return fmt.Errorf("%s:%d: %s", name, line, text)
+	var f file
+	_, err = text.Decode(&f)
+	return err == nil && f.Products != nil && len(f.Products) == 0
 }
 
 // misfit is a value that is wrong, and its place as a YAML path.
@@ -186,8 +187,6 @@ type misfit struct {
 	place string
 	why   string
 }
-
-func (m *misfit) Error() string { return m.why }
 
 // Names end up in commands, metric labels, URLs and the published file.
 var (

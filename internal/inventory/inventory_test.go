@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goccy/go-yaml"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/host/yamlfile"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -156,7 +156,10 @@ func TestEveryPolicyFieldHasItsPlace(t *testing.T) {
 
 func TestAnExplicitNothingIsNotTheDefault(t *testing.T) {
 	var p product
-	require.NoError(t, yaml.Unmarshal([]byte("{acks: 0, ackers: []}"), &p))
+	text, err := yamlfile.Parse("x", []byte("{acks: 0, ackers: []}"))
+	require.NoError(t, err)
+	_, err = text.Decode(&p)
+	require.NoError(t, err)
 	chain, _ := p.chain("shop")
 	assert.Zero(t, chain.Policy.Acks)
 	assert.Empty(t, chain.Policy.Ackers)
@@ -216,4 +219,45 @@ func TestPromoteIsOneOfThreeWords(t *testing.T) {
 	assert.Equal(t, shop, Print(chains))
 	_, err = Parse("x", []byte(strings.Replace(shop, "slave}", "slave, promote: no}", 1)))
 	assert.ErrorContains(t, err, `x:6: product shop: server db3: promote "no" is not prefer, neutral or never`)
+}
+
+func TestDocumentsMergesAndNumberLikeNamesSurviveTheRoundTrip(t *testing.T) {
+	chains, err := Parse("x", []byte(`products:
+  010: &usual
+    holdDown: 1m
+    verifyEvery: 7d
+    servers:
+      - {name: 010, host: a, zone: 01, seat: master}
+      - {name: 1e3, host: b, zone: 1.10, seat: candidate}
+  wiki:
+    <<: *usual
+    servers:
+      - {name: no, host: c, zone: 0x10, seat: master}
+      - {name: "null", host: d, seat: candidate}
+---
+products:
+  wiki: {aloneAfter: 30s}
+`))
+	require.NoError(t, err)
+	assert.Equal(t, `products:
+  "010":
+    holdDown: 1m0s
+    verifyEvery: 168h0m0s
+    servers:
+      - {name: "010", host: a, port: 3306, zone: "01", seat: master}
+      - {name: "1e3", host: b, port: 3306, zone: "1.10", seat: candidate}
+  wiki:
+    aloneAfter: 30s
+    holdDown: 1m0s
+    verifyEvery: 168h0m0s
+    servers:
+      - {name: "no", host: c, port: 3306, zone: "0x10", seat: master}
+      - {name: "null", host: d, port: 3306, seat: candidate}
+`, Print(chains))
+	again, err := Parse("x", []byte(Print(chains)))
+	require.NoError(t, err)
+	assert.Equal(t, chains, again)
+
+	_, err = Parse("x", []byte(strings.Replace(shop, "3307", "03307", 1)))
+	assert.ErrorContains(t, err, "x:5: products.shop.servers[1].port: YAML reads a number with a leading zero as octal")
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-// maxInventory limits a request to change the inventory, in bytes. It fits the old and the new inventory of tens of thousands of chains.
-const maxInventory = 32 << 20
+// maxInventory limits a request to change the inventory, in bytes. It fits the largest file, and the old inventory beside it.
+const maxInventory = 16 << 20
 
 func (h *handler) readInventory(_ context.Context, c *call) (any, error) {
 	return h.Control.Inventory(c.caller()), nil

@@ -42,9 +42,11 @@ func FindClient(env func(string) string, system string) string {
 // LoadClient reads a client file. Every key may be missing.
 func LoadClient(path string) (Client, error) {
 	var c Client
-	err := load(path, &c)
+	_, err := load(path, &c) // a warning would be repeated by every command
 	return c, err
 }
+
+func (c *Client) addresses() []string { return c.Endpoints }
 
 func (c *Client) paths() []*string { return []*string{&c.CA, &c.Cert, &c.Key} }
 

@@ -1,5 +1,5 @@
 // Package config reads the configuration file of a watcher: strict YAML, in which
-// an unknown key, a wrong type or a missing secret is an error that shows the line.
+// an unknown key, a wrong type or a missing secret is an error that names the line.
 package config
 
 import (
@@ -34,6 +34,9 @@ type Config struct {
 	// Notify are the receivers of messages, and Hooks are commands around promotions.
 	Notify []Notify `yaml:"notify"`
 	Hooks  []Hook   `yaml:"hooks"`
+
+	// Warnings are about values that may not be what the writer of the file meant.
+	Warnings []error `yaml:"-"`
 }
 
 // Raft is where the watchers speak to each other.
@@ -145,14 +148,18 @@ type Log struct {
 	JSON  bool   `yaml:"json"`
 }
 
-// Load reads and checks the file. Its error shows the line at fault.
+// Load reads and checks the file. Its error names the line at fault.
 func Load(path string) (Config, error) {
 	var c Config
-	if err := load(path, &c); err != nil {
+	warnings, err := load(path, &c)
+	if err != nil {
 		return Config{}, err
 	}
+	c.Warnings = warnings
 	return c, nil
 }
+
+func (*Config) addresses() []string { return nil }
 
 func (c *Config) paths() []*string {
 	paths := []*string{&c.Data, &c.TLS.CA, &c.TLS.Cert, &c.TLS.Key, &c.MySQL.CA, &c.Signing.Key, &c.Enroll.Issuer.Cert, &c.Enroll.Issuer.Key}

@@ -27,9 +27,23 @@ store: file:///tmp/store
 signing: {key: publish.key}
 `
 
+// parse loads text as if it were a file in dir.
+func parse(t *testing.T, text []byte, dir string, c file) error {
+	t.Helper()
+	real := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(real, "file.yaml"), text, 0o600))
+	_, err := load(filepath.Join(real, "file.yaml"), c)
+	for _, path := range c.paths() {
+		if rest, relative := strings.CutPrefix(*path, real); relative {
+			*path = filepath.Join(dir, rest)
+		}
+	}
+	return err
+}
+
 func TestGoodFileIsRead(t *testing.T) {
 	var c Config
-	err := parse([]byte(good), "/etc/failoverd", &c)
+	err := parse(t, []byte(good), "/etc/failoverd", &c)
 	require.NoError(t, err)
 	assert.Equal(t, "/etc/failoverd/data", c.Data)
 	assert.Equal(t, "127.0.0.1:7481", c.Raft.Advertise)
@@ -41,36 +55,36 @@ func TestGoodFileIsRead(t *testing.T) {
 func TestBadFileShowsTheLine(t *testing.T) {
 	t.Setenv("LONG_PASSWORD", strings.Repeat("x", 33))
 	for _, c := range []struct{ fact, old, new, says, shows string }{
-		{"unknown key", "store: file", "stroe: x\nstore: file", "stroe", "14 | stroe"},
-		{"wrong type", "data: data", "data: [1, 2]", "string", " 2 | data"},
+		{"unknown key", "store: file", "stroe: x\nstore: file", "stroe", "file.yaml:14: "},
+		{"wrong type", "data: data", "data: [1, 2]", "data: want a single value", "file.yaml:2: "},
 		{"missing secret", "probe: {user: probe, password: {file: probe.secret}}", "probe: {user: probe}", "mysql.probe.password: missing", ""},
 		{"secret in the file", "{env: CONTROL_PASSWORD}", "hunter2", "does not belong in this file", ""},
-		{"two places for a secret", "{env: CONTROL_PASSWORD}", "{env: A, file: b}", "one of file, env and credential", "11 |"},
+		{"two places for a secret", "{env: CONTROL_PASSWORD}", "{env: A, file: b}", "one of file, env and credential", "file.yaml:11: "},
 		{"no id", "id: w1\n", "", "id: missing", ""},
-		{"address without port", "raft: {bind: 127.0.0.1:7481}", "raft: {bind: localhost}", "is not host:port", " 3 | raft"},
+		{"address without port", "raft: {bind: 127.0.0.1:7481}", "raft: {bind: localhost}", "is not host:port", "file.yaml:3: "},
 		{"checks without port", "api: {bind: 127.0.0.1:7480}", "api: {bind: 127.0.0.1:7480, checks: localhost}",
-			"api.checks: \"localhost\" is not host:port", " 4 | api"},
+			"api.checks: \"localhost\" is not host:port", "file.yaml:4: "},
 		{"checks on the port of the API", "api: {bind: 127.0.0.1:7480}", "api: {bind: 127.0.0.1:7480, checks: 0.0.0.0:7480}",
-			"port 7480 is that of api.bind already", " 4 | api"},
-		{"api without https", `"https://127.0.0.2:7480"`, `"127.0.0.2:7480"`, "is not https://host:port", " 7 |"},
-		{"negative rate", "dataRate: 200", "dataRate: -1", "mysql.clone.dataRate: -1 is not a rate", "13 |"},
-		{"too high a rate", "dataRate: 200", "networkRate: 2000000", "mysql.clone.networkRate: 2000000 is not a rate", "13 |"},
-		{"rate with a unit", "dataRate: 200", "dataRate: 200M", "int", "13 |"},
+			"port 7480 is that of api.bind already", "file.yaml:4: "},
+		{"api without https", `"https://127.0.0.2:7480"`, `"127.0.0.2:7480"`, "is not https://host:port", "file.yaml:7: "},
+		{"negative rate", "dataRate: 200", "dataRate: -1", "mysql.clone.dataRate: -1 is not a rate", "file.yaml:13: "},
+		{"too high a rate", "dataRate: 200", "networkRate: 2000000", "mysql.clone.networkRate: 2000000 is not a rate", "file.yaml:13: "},
+		{"rate with a unit", "dataRate: 200", "dataRate: 200M", "int", "file.yaml:13: "},
 		{"unknown verification", "clone: {dataRate: 200}", "ca: ca.pem\n  verify: host",
-			"mysql.verify: \"host\" is neither identity nor ca", "14 |"},
-		{"verification without authority", "clone: {dataRate: 200}", "verify: ca", "verify needs ca", "13 |"},
+			"mysql.verify: \"host\" is neither identity nor ca", "file.yaml:14: "},
+		{"verification without authority", "clone: {dataRate: 200}", "verify: ca", "verify needs ca", "file.yaml:13: "},
 		{"long replication password", "{credential: repl}", "{env: LONG_PASSWORD}",
-			"mysql.replication.password: the password has 33 characters", "12 |"},
+			"mysql.replication.password: the password has 33 characters", "file.yaml:12: "},
 		{"a further store with the name of the first", "signing:", "stores: [{name: store, url: file:///srv}]\nsigning:",
-			"choose another one", "15 |"},
+			"choose another one", "file.yaml:15: "},
 		{"a further store in the place of the first", "signing:", "stores: [{name: dir, url: file:///tmp/store}]\nsigning:",
-			"must be another place", "15 |"},
-		{"twice the same watcher", "id: w2", "id: w1", "two watchers", " 7 |"},
+			"must be another place", "file.yaml:15: "},
+		{"twice the same watcher", "id: w2", "id: w1", "two watchers", "file.yaml:7: "},
 	} {
 		t.Run(c.fact, func(t *testing.T) {
 			text := strings.Replace(good, c.old, c.new, 1)
 			require.NotEqual(t, good, text)
-			err := parse([]byte(text), "/", new(Config))
+			err := parse(t, []byte(text), "/", new(Config))
 			require.Error(t, err)
 			assert.Contains(t, err.Error(), c.says)
 			assert.Contains(t, err.Error(), c.shows)

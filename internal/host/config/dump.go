@@ -35,6 +35,9 @@ type Dump struct {
 	Scrub          Scrub     `yaml:"scrub"`
 	Restore        Restore   `yaml:"restore"`
 	Log            Log       `yaml:"log"`
+
+	// Warnings are about values that may not be what the writer of the file meant.
+	Warnings []error `yaml:"-"`
 }
 
 // DumpServer is the server that is copied.
@@ -148,14 +151,18 @@ const (
 // minEvery bounds how often snapshots may be taken.
 const minEvery = 10 * time.Second
 
-// LoadDump reads and checks the file. Its error shows the line at fault.
+// LoadDump reads and checks the file. Its error names the line at fault.
 func LoadDump(path string) (Dump, error) {
 	c := defaultDump()
-	if err := load(path, &c); err != nil {
+	warnings, err := load(path, &c)
+	if err != nil {
 		return Dump{}, err
 	}
+	c.Warnings = warnings
 	return c, nil
 }
+
+func (c *Dump) addresses() []string { return c.Watchers.Endpoints }
 
 // defaultDump is what holds where the file says nothing.
 func defaultDump() Dump {

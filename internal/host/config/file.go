@@ -1,67 +1,67 @@
 package config
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
-
-	"github.com/goccy/go-yaml"
+	"strings"
 
 	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/host/yamlfile"
 )
 
 // file is a configuration as a person writes it, in YAML.
 type file interface {
 	// paths are those in it, which are relative to the directory that it is in.
 	paths() []*string
+	// addresses are the watchers' addresses in it, of which each may be a path.
+	addresses() []string
 	// check names the first thing wrong and its place in the file.
 	check() (place string, err error)
 }
 
-// load reads and checks a file into c, which holds the defaults.
-func load(path string, c file) error {
+// load reads and checks a file into c, which holds the defaults. The warnings are about values that may not be what was meant.
+func load(path string, c file) (warnings []error, err error) {
 	text, err := textfile.Read(path)
 	if err != nil {
-		return fmt.Errorf("configuration: %w", err)
+		return nil, fmt.Errorf("configuration: %w", err)
 	}
-	if err := parse(text, filepath.Dir(path), c); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
+	source, err := yamlfile.Parse(path, text)
+	if err != nil {
+		return nil, err
 	}
-	return nil
-}
-
-func parse(text []byte, dir string, c file) error {
-	if err := textfile.Check(text); err != nil {
-		return err
+	if warnings, err = source.Decode(c); err != nil {
+		return nil, err
 	}
-	decoder := yaml.NewDecoder(bytes.NewReader(text), yaml.Strict())
-	if err := decoder.Decode(c); err != nil && !errors.Is(err, io.EOF) {
-		return errors.New(yaml.FormatError(err, false, true))
-	}
+	dir := filepath.Dir(path)
 	for _, p := range c.paths() {
 		if *p != "" && !filepath.IsAbs(*p) {
 			*p = filepath.Join(dir, *p)
 		}
 	}
+	ResolveAddresses(dir, c.addresses())
 	if place, err := c.check(); err != nil {
-		return pointed(text, place, err)
+		return nil, source.ErrorAt(place, fmt.Sprintf("%s: %v", strings.TrimPrefix(place, "$."), err))
 	}
-	return nil
+	return warnings, nil
 }
 
-// pointed adds the source line of the value at place to an error.
-func pointed(text []byte, place string, err error) error {
-	path, pathErr := yaml.PathString(place)
-	if pathErr != nil {
-		return err
+// ResolveAddress returns a value that is host:port, a URL or a path. It makes a relative path absolute, starting at dir.
+// A relative path is known by its slash, as in ./admin.sock.
+func ResolveAddress(dir, address string) string {
+	if filepath.IsAbs(address) || !strings.Contains(address, "/") || strings.Contains(address, ":") {
+		return address
 	}
-	source, sourceErr := path.AnnotateSource(text, false)
-	if sourceErr != nil || len(source) == 0 {
-		return fmt.Errorf("%s: %w", place[2:], err)
+	if path, err := filepath.Abs(filepath.Join(dir, address)); err == nil {
+		return path
 	}
-	return fmt.Errorf("%s: %w\n%s", place[2:], err, source)
+	return address
+}
+
+// ResolveAddresses applies ResolveAddress to each item of a list.
+func ResolveAddresses(dir string, addresses []string) {
+	for i, address := range addresses {
+		addresses[i] = ResolveAddress(dir, address)
+	}
 }
 
 // need is a value that must be given.

@@ -11,7 +11,7 @@ func TestNotify(t *testing.T) {
 	t.Setenv("CHAT_URL", "https://chat.example/T0000/hunter2")
 	t.Setenv("NO_URL", "chat.example/hunter2")
 	var c Config
-	require.NoError(t, parse([]byte(good+`notify:
+	require.NoError(t, parse(t, []byte(good+`notify:
   - {name: own, url: {env: CHAT_URL}}
   - {name: oncall, format: pagerduty, url: {env: CHAT_URL}, routingKey: {file: key}}
   - {name: chat, format: slack, url: {file: url}, news: [failover], products: [shop]}
@@ -35,11 +35,11 @@ func TestNotify(t *testing.T) {
 		{"{name: a, url: {env: CHAT_URL}}, {name: a, url: {env: CHAT_URL}}", "two receivers have the name"},
 		{"{name: a, url: {env: CHAT_URL}, colour: red}", "colour"},
 	} {
-		err := parse([]byte(good+"notify: ["+c.receiver+"]\n"), "/", new(Config))
+		err := parse(t, []byte(good+"notify: ["+c.receiver+"]\n"), "/", new(Config))
 		require.ErrorContains(t, err, c.says, c.receiver)
 		assert.NotContains(t, err.Error(), "hunter2")
 		if c.says != "a secret does not belong in this file" { // its line is not repeated
-			assert.ErrorContains(t, err, " | notify", "the line")
+			assert.ErrorContains(t, err, "file.yaml:16: ", "the line")
 		}
 	}
 }

@@ -3,24 +3,41 @@
 package textfile
 
 import (
-	"bytes"
 	"fmt"
+	"io"
 	"os"
-	"strings"
-	"unicode/utf8"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/parser"
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
-// Read reads a file as Decode does.
+// MaxBytes is the size of the largest file that is read.
+const MaxBytes = 8 << 20
+
+// TooLong returns the error for a file of more than MaxBytes.
+func TooLong(name string) error {
+	return fmt.Errorf("%s is longer than %d MiB, which is the limit", name, MaxBytes>>20)
+}
+
+// Read reads a file as ReadFrom does.
 func Read(path string) ([]byte, error) {
-	data, err := os.ReadFile(path)
+	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
+	}
+	defer file.Close()
+	return ReadFrom(path, file)
+}
+
+// ReadFrom reads up to MaxBytes as Decode does, and refuses more. Its error calls the input name.
+func ReadFrom(name string, r io.Reader) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > MaxBytes {
+		return nil, TooLong(name)
 	}
 	return Decode(data), nil
 }
@@ -33,31 +50,4 @@ func Decode(data []byte) []byte {
 		return data
 	}
 	return text
-}
-
-// Check says where a text is not UTF-8: names in it would come out wrong.
-func Check(text []byte) error {
-	for i, line := range bytes.Split(text, []byte("\n")) {
-		if !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0 {
-			return fmt.Errorf("line %d is not UTF-8: save the file in that encoding", i+1)
-		}
-	}
-	return nil
-}
-
-// LineOf finds the line of a YAML path, or of its nearest parent that is there.
-func LineOf(source []byte, place string) int {
-	parsed, err := parser.ParseBytes(source, 0)
-	if err != nil {
-		return 1
-	}
-	for place != "$" {
-		if path, err := yaml.PathString(place); err == nil {
-			if node, err := path.FilterFile(parsed); err == nil && node != nil {
-				return node.GetToken().Position.Line
-			}
-		}
-		place = place[:max(strings.LastIndexAny(place, ".["), 1)]
-	}
-	return 1
 }

@@ -34,9 +34,6 @@ func TestFilesAreReadAsEditorsSaveThem(t *testing.T) {
 		got, err := Read(path)
 		require.NoError(t, err)
 		assert.Equal(t, text, string(got), how)
-		assert.NoError(t, Check(got))
 	}
-	assert.ErrorContains(t, Check([]byte("a\nM\xfcller\n")), "line 2 is not UTF-8")
-	assert.ErrorContains(t, Check(utf16(false)[2:]), "line 1 is not UTF-8")
 	assert.Equal(t, "p\xe4ss", string(Decode([]byte("p\xe4ss"))), "a secret is as it was")
 }

@@ -1,0 +1,164 @@
+package follow
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/failoverd/failoverd/internal/host/config"
+)
+
+// use is what the follower does with a file.
+type use int
+
+const (
+	read use = iota
+	written
+	// perhapsRead is for the file of a systemd credential, which only a run by hand reads.
+	perhapsRead
+)
+
+// relativePath is a path of follow.yaml that is not absolute. It starts at the directory of that file. Earlier releases took
+// the working directory, so a file that was written for them is recognized by what exists.
+type relativePath struct {
+	place string
+	value *string
+	use   use
+	// here and beside say that it exists in the working directory, and in the directory of follow.yaml.
+	here, beside bool
+	// parentOnlyHere says that only the working directory has the directory that it would be written to.
+	parentOnlyHere bool
+}
+
+// resolvePaths makes the paths of files absolute, and returns a warning for each that it takes from the working directory.
+func (c *Config) resolvePaths(dir string) (warnings []validationError) {
+	if sameFile(".", dir) {
+		return nil
+	}
+	paths := c.relativePaths()
+	var found evidence
+	for i := range paths {
+		paths[i].look(dir)
+		found.add(paths[i])
+	}
+	for _, p := range paths {
+		beside := filepath.Join(dir, *p.value)
+		if !p.startsHere(found) {
+			*p.value = beside
+		} else if here, err := filepath.Abs(*p.value); err == nil && !sameFile(here, beside) {
+			warnings = append(warnings, validationError{p.place, fmt.Sprintf("%q is taken from the working directory, as in earlier releases, "+
+				"not from the directory of this file: write %s, or %s if you mean that", *p.value, here, beside)})
+			*p.value = here
+		}
+	}
+	return warnings
+}
+
+func (p *relativePath) look(dir string) {
+	p.here, p.beside = exists(*p.value), exists(filepath.Join(dir, *p.value))
+	parent := filepath.Dir(*p.value)
+	p.parentOnlyHere = p.use == written && exists(parent) && !exists(filepath.Join(dir, parent))
+}
+
+// evidence is what all paths of a file show about the directory that it was written for.
+type evidence struct{ inputOnlyBeside, inputHere, outputHere bool }
+
+func (e *evidence) add(p relativePath) {
+	e.inputOnlyBeside = e.inputOnlyBeside || p.use == read && p.beside && !p.here
+	e.inputHere = e.inputHere || p.use == read && p.here
+	e.outputHere = e.outputHere || p.use == written && (p.here || p.parentOnlyHere)
+}
+
+// startsHere decides whether the path starts at the working directory.
+func (p relativePath) startsHere(found evidence) bool {
+	switch {
+	case p.use != written && !(p.here && p.beside):
+		return p.here
+	case found.inputOnlyBeside: // no earlier release could run with this file
+		return false
+	case p.here || found.inputHere:
+		return true
+	}
+	return !p.beside && found.outputHere
+}
+
+// relativePaths returns the paths that earlier releases took from the working directory. It keeps them as they are written
+// where they are names too: the state file and the watchers know the follower and its targets by those.
+func (c *Config) relativePaths() (paths []relativePath) {
+	add := func(place string, value *string, use use) (relative bool) {
+		if relative = *value != "" && !filepath.IsAbs(*value); relative {
+			paths = append(paths, relativePath{place: place, value: value, use: use})
+		}
+		return relative
+	}
+	addSecret := func(place string, s *config.Secret) {
+		for _, path := range s.Paths() {
+			if path == &s.File {
+				add(place, path, read)
+			} else {
+				add(place, path, perhapsRead)
+			}
+		}
+	}
+	for i := range c.PublicKeys {
+		add(fmt.Sprintf("$.publicKeys[%d]", i), &c.PublicKeys[i], read)
+	}
+	add("$.tls.ca", &c.TLS.CA, read)
+	add("$.tls.cert", &c.TLS.Cert, read)
+	add("$.tls.key", &c.TLS.Key, read)
+	if add("$.cacheDir", &c.CacheDir, written) {
+		c.cacheDirName = c.CacheDir
+	}
+	for i := range c.Stores {
+		addSecret(fmt.Sprintf("$.stores[%d].s3.accessKey", i), &c.Stores[i].S3.AccessKey)
+		addSecret(fmt.Sprintf("$.stores[%d].s3.secretKey", i), &c.Stores[i].S3.SecretKey)
+	}
+	for i := range c.Targets {
+		t, at := &c.Targets[i], fmt.Sprintf("$.targets[%d]", i)
+		add(at+".template", &t.Template, read)
+		if add(at+".path", &t.Path, written) {
+			t.pathName = t.Path
+		}
+		if t.Consul != nil {
+			add(at+".consul.ca", &t.Consul.CA, read)
+			addSecret(at+".consul.token", &t.Consul.Token)
+		}
+		if t.ProxySQL != nil {
+			addSecret(at+".proxysql.password", &t.ProxySQL.Password)
+		}
+		if t.DNS != nil {
+			addSecret(at+".dns.key.secret", &t.DNS.Key.Secret)
+		}
+	}
+	return paths
+}
+
+// resolveAddresses makes the paths of sockets and of files with addresses absolute. Earlier releases refused relative ones.
+func (c *Config) resolveAddresses(dir string) {
+	config.ResolveAddresses(dir, c.Endpoints)
+	config.ResolveAddresses(dir, c.Listen)
+	for i := range c.Proxies {
+		p := &c.Proxies[i]
+		p.Writer, p.Readers = config.ResolveAddress(dir, p.Writer), config.ResolveAddress(dir, p.Readers)
+	}
+	for _, t := range c.Targets {
+		if t.HAProxy != nil {
+			t.HAProxy.Socket = config.ResolveAddress(dir, t.HAProxy.Socket)
+		}
+		if t.ProxySQL != nil {
+			t.ProxySQL.Admin = config.ResolveAddress(dir, t.ProxySQL.Admin)
+		}
+	}
+}
+
+// exists takes a file that may not be looked at for one that is not there.
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+func sameFile(a, b string) bool {
+	first, firstErr := os.Stat(a)
+	second, secondErr := os.Stat(b)
+	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
+}

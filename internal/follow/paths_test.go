@@ -1,0 +1,75 @@
+package follow
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// loadAmong loads etc/follow.yaml from the working directory work, among the named files. It returns the directory above both.
+func loadAmong(t *testing.T, text string, files ...string) (Config, string) {
+	t.Helper()
+	root := t.TempDir()
+	for _, name := range append(files, "work/other", "etc/follow.yaml") {
+		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte("https://w1:7480\n"), 0o600))
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(root, "etc/follow.yaml"), []byte(text), 0o600))
+	t.Chdir(filepath.Join(root, "work"))
+	cfg, err := Load("../etc/follow.yaml")
+	require.NoError(t, err)
+	return cfg, root
+}
+
+func TestRelativePathsStartAtTheFileUnlessItReliedOnTheWorkingDirectory(t *testing.T) {
+	const text = "store: file:///s\npublicKeys: [key]\ncacheDir: cache\ntargets: [{template: tmpl, path: out/db}]\n"
+	for fact, c := range map[string]struct{ files, want string }{
+		"inputs beside the file":      {"etc/key etc/tmpl", "etc etc etc etc"},
+		"stray files where it starts": {"etc/key etc/tmpl work/key work/out/db work/cache/x", "etc etc etc etc"},
+		"a released file, first run":  {"work/key work/tmpl", "work work work work"},
+		"everything in both places":   {"work/key work/tmpl etc/key etc/tmpl etc/out/db", "work work work work"},
+		"half moved":                  {"etc/key work/tmpl", "etc etc work etc"},
+		"only an earlier output":      {"work/out/db", "etc work etc work"},
+		"only the output's directory": {"work/out/other", "etc work etc work"},
+		"the output beside the file":  {"etc/out/db work/cache/x", "etc work etc etc"},
+		"nothing yet":                 {"", "etc etc etc etc"},
+	} {
+		t.Run(fact, func(t *testing.T) {
+			cfg, root := loadAmong(t, text, strings.Fields(c.files)...)
+			var want []string
+			for i, dir := range strings.Fields(c.want) {
+				want = append(want, filepath.Join(root, dir, []string{"key", "cache", "tmpl", "out/db"}[i]))
+			}
+			assert.Equal(t, want, []string{cfg.PublicKeys[0], cfg.CacheDir, cfg.Targets[0].Template, cfg.Targets[0].Path})
+			assert.Len(t, cfg.Warnings, strings.Count(c.want, "work"))
+			for _, warning := range cfg.Warnings {
+				assert.Regexp(t, `follow.yaml:[234]: \S+: "\S+" is taken from the working directory`, warning.Error())
+			}
+
+			released, _ := identity(Config{CacheDir: "cache", Targets: []Target{{Path: "out/db"}}})
+			id, _ := identity(cfg)
+			assert.Equal(t, released, id, "the watchers would see a second web server, and the first one silent")
+			assert.Equal(t, []string{"out/db"}, cfg.names(), "the state file has the target under this name")
+		})
+	}
+}
+
+func TestSecretsSocketsAndEndpointFilesStartAtTheFile(t *testing.T) {
+	cfg, root := loadAmong(t, `endpoints: [./watchers, https://w2:7480]
+publicKeys: [/key]
+cacheDir: /cache
+targets:
+  - proxysql: {admin: ./admin.sock, user: a, password: {file: secret}, products: {shop: {writer: 010}}}
+`, "etc/watchers", "etc/secret")
+	assert.Equal(t, []string{filepath.Join(root, "etc/watchers"), "https://w2:7480"}, cfg.Endpoints)
+	proxySQL := cfg.Targets[0].ProxySQL
+	assert.Equal(t, filepath.Join(root, "etc/admin.sock"), proxySQL.Admin)
+	assert.Equal(t, filepath.Join(root, "etc/secret"), proxySQL.Password.File)
+	assert.Equal(t, 8, *proxySQL.Products["shop"].Writer, "as in earlier releases")
+	require.Len(t, cfg.Warnings, 1)
+	assert.ErrorContains(t, cfg.Warnings[0], "octal")
+}

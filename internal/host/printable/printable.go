@@ -1,0 +1,130 @@
+// Package printable limits the reasons and names that people and machines send, and keeps their control characters
+// from terminals and logs.
+package printable
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+const (
+	// MaxReason is the length of the longest reason or reported error, in characters.
+	MaxReason = 1000
+	// MaxName is the length of the longest name of a person, a certificate or a machine, in bytes.
+	MaxName = 255
+)
+
+// CheckReason returns an error for a reason that a person must shorten.
+func CheckReason(text string) error {
+	if n := utf8.RuneCountInString(text); n > MaxReason {
+		return fmt.Errorf("it has %d characters, and the limit is %d: shorten it", n, MaxReason)
+	}
+	return nil
+}
+
+// CheckName returns an error for a name that cannot stand for somebody in one line of the history.
+func CheckName(text string) error {
+	switch {
+	case strings.TrimSpace(text) == "":
+		return errors.New("it is empty")
+	case len(text) > MaxName:
+		return fmt.Errorf("it has %d bytes, and the limit is %d: shorten it", len(text), MaxName)
+	case Line(text) != text:
+		return fmt.Errorf("%q has a line break or a control character: a name is one line of text", text)
+	}
+	return nil
+}
+
+// Reason returns a text as one line of at most MaxReason characters.
+func Reason(text string) string { return Cut(Line(Cut(text, MaxReason)), MaxReason) }
+
+// Name returns a text as one line of at most MaxName bytes.
+func Name(text string) string {
+	if text = Line(Cut(text, MaxName)); len(text) > MaxName {
+		return strings.ToValidUTF8(text[:MaxName-len(cutMark)], "") + cutMark
+	}
+	return text
+}
+
+const cutMark = "…"
+
+// Cut shortens a text to at most so many characters, of which the last marks the cut.
+func Cut(text string, most int) string {
+	count, last := 0, 0
+	for i := range text {
+		if count++; count > most {
+			return text[:last] + cutMark
+		}
+		last = i
+	}
+	return text
+}
+
+// Line returns a text with a space for each line break and tab, and an escape such as \x1b for any other control character.
+func Line(text string) string {
+	return replace(text, func(r rune) string {
+		if r == '\n' || r == '\r' || r == '\t' {
+			return " "
+		}
+		return escape(r)
+	})
+}
+
+// Lines is Line for a text of several lines: it keeps newlines and tabs.
+func Lines(text string) string {
+	return replace(text, func(r rune) string {
+		if r == '\n' || r == '\t' {
+			return string(r)
+		}
+		return escape(r)
+	})
+}
+
+// JSON is Lines with the escapes of JSON, so that an encoded document keeps its meaning. Encoders escape only ASCII's controls.
+func JSON(text string) string {
+	return replace(text, func(r rune) string {
+		if r == '\n' || r == '\t' {
+			return string(r)
+		}
+		return fmt.Sprintf(`\u%04x`, r)
+	})
+}
+
+// Log is the output of a logger that writes whole entries, as text or as JSON. It escapes them as JSON does.
+type Log struct{ To io.Writer }
+
+// Write implements io.Writer.
+func (l Log) Write(entry []byte) (int, error) {
+	if _, err := io.WriteString(l.To, JSON(string(entry))); err != nil {
+		return 0, err
+	}
+	return len(entry), nil
+}
+
+// isControl reports whether a terminal would obey a character: C0, DEL, C1, a separator of lines, or a change of direction.
+func isControl(r rune) bool {
+	return unicode.IsControl(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+}
+
+func escape(r rune) string { return strings.Trim(strconv.QuoteRuneToASCII(r), "'") }
+
+// replace replaces each control character, and each byte that is not UTF-8.
+func replace(text string, with func(rune) string) string {
+	if utf8.ValidString(text) && !strings.ContainsFunc(text, isControl) {
+		return text
+	}
+	var b strings.Builder
+	for _, r := range text {
+		if isControl(r) {
+			b.WriteString(with(r))
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
+}

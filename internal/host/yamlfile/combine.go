@@ -1,0 +1,59 @@
+package yamlfile
+
+import (
+	"slices"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// combiner adds documents to each other. Maps are combined key by key. Any other value may be repeated, but not changed.
+type combiner struct {
+	// keys has the position of each key in the mappings that the combiner made. Others may be shared, so it never changes them.
+	keys map[*yaml.Node]map[string]int
+}
+
+// own returns a mapping with the pairs of n that may be changed.
+func (c combiner) own(n *yaml.Node) *yaml.Node {
+	if c.keys[n] != nil {
+		return n
+	}
+	owned := &yaml.Node{Kind: yaml.MappingNode, Style: n.Style, Line: n.Line, Content: slices.Clone(n.Content)}
+	c.keys[owned] = map[string]int{}
+	for i := 0; i < len(n.Content); i += 2 {
+		c.keys[owned][n.Content[i].Value] = i
+	}
+	return owned
+}
+
+// add adds the pairs of more to a mapping that own returned.
+func (c combiner) add(to, more *yaml.Node, at *place) *fault {
+	for pair := range slices.Chunk(more.Content, 2) {
+		key, value := pair[0], pair[1]
+		i, known := c.keys[to][key.Value]
+		if !known {
+			c.keys[to][key.Value] = len(to.Content)
+			if to.Content = append(to.Content, key, value); len(to.Content) > 2*maxEntries {
+				return tooManyEntries(key, at)
+			}
+			continue
+		}
+		switch earlier := to.Content[i+1]; {
+		case isNull(value):
+		case isNull(earlier):
+			copy(to.Content[i:], pair)
+		case earlier.Kind == yaml.MappingNode && value.Kind == yaml.MappingNode:
+			to.Content[i+1] = c.own(earlier)
+			if wrong := c.add(to.Content[i+1], value, at.under(key.Value)); wrong != nil {
+				return wrong
+			}
+		case !same(earlier, value):
+			return faultf(key.Line, at.under(key.Value), "line %d, in an earlier document, gives it another value: keep one of the two",
+				to.Content[i].Line)
+		}
+	}
+	return nil
+}
+
+func same(a, b *yaml.Node) bool {
+	return a.Kind == b.Kind && a.Value == b.Value && slices.EqualFunc(a.Content, b.Content, same)
+}

@@ -1,0 +1,210 @@
+package yamlfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/failoverd/failoverd/internal/host/duration"
+)
+
+// Unmarshaler is a type that reads its own value. It calls unmarshal with a pointer to each form that it wants to try.
+type Unmarshaler interface {
+	UnmarshalYAML(unmarshal func(any) error) error
+}
+
+// maxDoubts is how many doubts are reported about one file.
+const maxDoubts = 10
+
+// decoder fills Go values from resolved nodes. The library's own decoder is not used: it stops at no first error,
+// compares each key with every other, and its errors repeat values but name no key.
+type decoder struct {
+	file   *File
+	fields map[reflect.Type]map[string]int // the index of each field, by key
+	doubts []*fault
+}
+
+func (d *decoder) decode(n *yaml.Node, out reflect.Value, at *place) *fault {
+	if isNull(n) {
+		return nil
+	}
+	if own, ok := reflect.TypeAssert[Unmarshaler](out.Addr()); ok {
+		return d.delegate(n, own, at)
+	}
+	switch out.Kind() {
+	case reflect.Pointer:
+		out.Set(reflect.New(out.Type().Elem()))
+		return d.decode(n, out.Elem(), at)
+	case reflect.Struct, reflect.Map:
+		if n.Kind != yaml.MappingNode {
+			return faultf(n.Line, at, "want a map of keys and values, not %s", kindOf(n))
+		}
+		if out.Kind() == reflect.Map {
+			return d.decodeMap(n, out, at)
+		}
+		return d.decodeStruct(n, out, at)
+	case reflect.Slice:
+		return d.decodeList(n, out, at)
+	}
+	return d.decodeScalar(n, out, at)
+}
+
+func (d *decoder) delegate(n *yaml.Node, own Unmarshaler, at *place) *fault {
+	err := own.UnmarshalYAML(func(out any) error {
+		if wrong := d.decode(n, reflect.ValueOf(out).Elem(), at); wrong != nil {
+			return wrong
+		}
+		return nil
+	})
+	if wrong, located := errors.AsType[*fault](err); located || err == nil {
+		return wrong
+	}
+	return faultf(n.Line, at, "%v", err)
+}
+
+func (d *decoder) decodeList(n *yaml.Node, out reflect.Value, at *place) *fault {
+	if n.Kind != yaml.SequenceNode {
+		return faultf(n.Line, at, "want a list such as [a, b], not %s", kindOf(n))
+	}
+	out.Set(reflect.MakeSlice(out.Type(), len(n.Content), len(n.Content)))
+	for i, item := range n.Content {
+		if isNull(item) && out.Type().Elem().Kind() == reflect.Struct {
+			return faultf(item.Line, at.item(i), "the item is empty: remove it")
+		}
+		if wrong := d.decode(item, out.Index(i), at.item(i)); wrong != nil {
+			return wrong
+		}
+	}
+	return nil
+}
+
+func (d *decoder) decodeMap(n *yaml.Node, out reflect.Value, at *place) *fault {
+	out.Set(reflect.MakeMap(out.Type()))
+	for pair := range slices.Chunk(n.Content, 2) {
+		key, value := reflect.New(out.Type().Key()).Elem(), reflect.New(out.Type().Elem()).Elem()
+		key.SetString(pair[0].Value)
+		d.doubtSpaces(pair[0], at)
+		if wrong := d.decode(pair[1], value, at.under(pair[0].Value)); wrong != nil {
+			return wrong
+		}
+		out.SetMapIndex(key, value)
+	}
+	return nil
+}
+
+func (d *decoder) decodeStruct(n *yaml.Node, out reflect.Value, at *place) *fault {
+	fields := d.fieldsOf(out.Type())
+	for pair := range slices.Chunk(n.Content, 2) {
+		key, value := pair[0], pair[1]
+		index, known := fields[key.Value]
+		if !known {
+			keys := strings.Join(slices.Sorted(maps.Keys(fields)), ", ")
+			if n.Style&yaml.FlowStyle != 0 && isEmpty(value) { // the word may be a secret, or the rest of one after a comma
+				return faultf(key.Line, at, "the word at column %d is not \"key: value\"; the keys here are %s", key.Column, keys)
+			}
+			where := "at the top"
+			if at != nil {
+				where = "in " + at.String()
+			}
+			return faultf(key.Line, nil, "unknown field %q %s; the keys there are %s", shorten(key.Value, longestShown), where, keys)
+		}
+		if wrong := d.decode(value, out.Field(index), at.under(key.Value)); wrong != nil {
+			return wrong
+		}
+	}
+	return nil
+}
+
+func (d *decoder) fieldsOf(t reflect.Type) map[string]int {
+	if d.fields[t] == nil {
+		d.fields[t] = map[string]int{}
+		for i := range t.NumField() {
+			if key := t.Field(i).Tag.Get("yaml"); key != "" && key != "-" {
+				d.fields[t][key] = i
+			}
+		}
+	}
+	return d.fields[t]
+}
+
+func (d *decoder) decodeScalar(n *yaml.Node, out reflect.Value, at *place) *fault {
+	if n.Kind != yaml.ScalarNode {
+		return faultf(n.Line, at, "want a single value, not %s: put it in quotes if it has brackets, or a colon before a space", kindOf(n))
+	}
+	switch {
+	case out.Kind() == reflect.String:
+		d.doubtSpaces(n, at)
+		out.SetString(n.Value)
+	case out.Type() == reflect.TypeFor[time.Duration]():
+		length, err := duration.Parse(n.Value)
+		if err != nil {
+			return faultf(n.Line, at, "%s is %v", d.quote(n), err)
+		}
+		out.SetInt(int64(length))
+	case out.Kind() == reflect.Bool:
+		word := strings.ToLower(n.Value)
+		if word != "true" && word != "false" {
+			return faultf(n.Line, at, "%s is neither true nor false", d.quote(n))
+		}
+		out.SetBool(word == "true")
+	default:
+		return d.decodeNumber(n, out, at)
+	}
+	return nil
+}
+
+// decodeNumber reads an integer as failoverd always has, with a doubt where a person may read it otherwise.
+func (d *decoder) decodeNumber(n *yaml.Node, out reflect.Value, at *place) *fault {
+	number, err := strconv.ParseInt(n.Value, 0, 64)
+	decimal, decimalErr := strconv.ParseFloat(strings.ReplaceAll(n.Value, "_", ""), 64)
+	switch {
+	case err == nil && isPlain(n):
+		if decimalErr == nil && decimal != float64(number) {
+			d.doubt(n, at, "YAML reads a number with a leading zero as octal, so %s is %d: write %.0f or %d", n.Value, number, decimal, number)
+		}
+	case decimalErr == nil && math.Abs(decimal) < math.MaxInt64:
+		if number = int64(decimal); decimal != float64(number) {
+			d.doubt(n, at, "%s is cut to %d: write a whole number", n.Value, number)
+		}
+	default:
+		return faultf(n.Line, at, "%s is not an integer", d.quote(n))
+	}
+	switch {
+	case out.CanInt() && !out.OverflowInt(number):
+		out.SetInt(number)
+	case out.CanUint() && number >= 0 && !out.OverflowUint(uint64(number)):
+		out.SetUint(uint64(number))
+	default:
+		return faultf(n.Line, at, "%d is out of range", number)
+	}
+	return nil
+}
+
+func (d *decoder) doubtSpaces(n *yaml.Node, at *place) {
+	if isPlain(n) && strings.ContainsFunc(n.Value, isInvisible) {
+		d.doubt(n, at, "the text has an invisible character, which is right only in quotes")
+	}
+}
+
+func (d *decoder) doubt(n *yaml.Node, at *place, format string, args ...any) {
+	if len(d.doubts) < maxDoubts {
+		d.doubts = append(d.doubts, faultf(n.Line, at, format, args...))
+	}
+}
+
+// quote returns a wrong value for an error, unless it runs on into the next lines.
+func (d *decoder) quote(n *yaml.Node) string {
+	if !bytes.Contains(lineOf(d.file.text, n.Line), []byte(n.Value)) {
+		return "the value, with the lines that are indented below it,"
+	}
+	return fmt.Sprintf("%q", shorten(n.Value, longestShown))
+}

@@ -1,0 +1,74 @@
+package yamlfile
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/host/printable"
+)
+
+const (
+	// longestShown is how many characters of a key or a value an error repeats.
+	longestShown = 80
+	// longestMessage is the most that an error says about its line.
+	longestMessage = 600
+)
+
+// fault is something wrong in a file.
+type fault struct {
+	line    int
+	at      *place
+	message string
+	// from is an earlier line where the cause may be, 0 for none.
+	from int
+}
+
+func faultf(line int, at *place, format string, args ...any) *fault {
+	return &fault{line: line, at: at, message: fmt.Sprintf(format, args...)}
+}
+
+// Error implements error, for the way through an Unmarshaler.
+func (f *fault) Error() string { return f.message }
+
+// invisible names the characters that come with text copied from a web page or a chat, and that YAML does not take for a space.
+var invisible = map[rune]string{
+	'\u00a0': "a no-break space", '\u202f': "a narrow no-break space", '\u2007': "a figure space", '\u2009': "a thin space",
+	'\u2002': "an en space", '\u2003': "an em space", '\u3000': "an ideographic space", '\u200b': "a zero-width space",
+	'\ufeff': "a byte-order mark",
+}
+
+func isInvisible(r rune) bool { return r > '~' && invisible[r] != "" }
+
+// explain words a fault for the person who wrote the file.
+func (f *File) explain(wrong *fault) error {
+	message := wrong.message
+	if wrong.at != nil {
+		message = wrong.at.String() + ": " + message
+	}
+	message = shorten(message, longestMessage)
+	for _, number := range []int{wrong.line, wrong.from, wrong.line - 1} {
+		line := string(lineOf(f.text, number))
+		if i := strings.IndexFunc(line, isInvisible); i >= 0 && !strings.Contains(line[:i], "#") {
+			r := []rune(line[i:min(i+4, len(line))])[0]
+			message += fmt.Sprintf("; line %d has %s (%U): type a plain space instead", number, invisible[r], r)
+			break
+		}
+		if wrong.from == 0 { // only a syntax error can come from another line
+			break
+		}
+	}
+	return fmt.Errorf("%s:%d: %s", f.name, wrong.line, message)
+}
+
+func shorten(text string, most int) string { return printable.Line(printable.Cut(text, most)) }
+
+// lineOf returns the line with this number, from 1, or nil.
+func lineOf(text []byte, number int) []byte {
+	for line := range bytes.Lines(text) {
+		if number--; number == 0 {
+			return line
+		}
+	}
+	return nil
+}

@@ -1,0 +1,204 @@
+package yamlfile
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"runtime/debug"
+	"sync"
+	"unicode"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// The limits of a file, beside textfile.MaxBytes. The largest inventory that can be published has about 7,500 products, and
+// 474,000 keys and values if each product has every key. docs/configuration.md states them all.
+const (
+	// maxValues is how many keys and values a file may have, and how many lines. The parser needs 200 bytes for each.
+	maxValues = 480_000
+	// bracketWeight is how often those in the largest pair of brackets count: the parser keeps their tokens too.
+	bracketWeight = 10
+	// maxEntries is the length of one list or map, and the number of documents.
+	maxEntries = 10_000
+	maxDepth   = 32
+	// maxScalar is the length of one key or value, in bytes.
+	maxScalar = 64 << 10
+	// maxExpandedValues and maxExpandedBytes limit a file in which each alias counts as what it stands for.
+	maxExpandedValues = 1_000_000
+	maxExpandedBytes  = 16 << 20
+)
+
+func tooDeep(line int) *fault {
+	return faultf(line, nil, "lists and maps are nested more than %d deep, which is the limit", maxDepth)
+}
+
+// checkText refuses, before the parser sees it, a text that is not plain UTF-8 or has too many values. It returns their number.
+func checkText(text []byte) (int, *fault) {
+	var values counter
+	number := 0
+	for line := range bytes.Lines(text) {
+		number++
+		if !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0 {
+			return 0, faultf(number, nil, "this line is not UTF-8: save the file in that encoding")
+		}
+		if i := bytes.IndexFunc(line, isForbidden); i >= 0 {
+			r, _ := utf8.DecodeRune(line[i:])
+			return 0, faultf(number, nil, "this line has the control character %U: remove it", r)
+		}
+		if bytes.HasPrefix(line, []byte("%TAG")) { // each use of a tag would copy its prefix
+			return 0, faultf(number, nil, "failoverd reads no %%TAG directive: remove this line")
+		}
+		if values.add(line, isComment(line)); values.total > maxValues || number > maxValues {
+			return 0, faultf(number, nil, "the file has more than %d lines, or keys and values, which is the limit", maxValues)
+		}
+	}
+	return values.total, nil
+}
+
+// manyValues is the size from which a file is parsed under saveMemory.
+const manyValues = 100_000
+
+var oneLargeFile sync.Mutex
+
+// saveMemory lets one large file be parsed at a time, and collects garbage early until done is called.
+// The parser makes as much garbage as it keeps, so a file at the limit would take 200 MB otherwise.
+func saveMemory() (done func()) {
+	oneLargeFile.Lock()
+	usual := debug.SetGCPercent(30)
+	return func() {
+		debug.SetGCPercent(usual)
+		oneLargeFile.Unlock()
+	}
+}
+
+func isForbidden(r rune) bool {
+	return unicode.IsControl(r) && r != '\t' && r != '\n' || r == '\u2028' || r == '\u2029' || r == '\ufffe' || r == '\uffff'
+}
+
+// counter estimates the keys and values of a text by its punctuation, without parsing it. Punctuation in quotes counts too.
+type counter struct {
+	total int
+	// paid says that a comma or a brace has counted the pair whose colon comes next.
+	paid bool
+	// inMap says that the last bracket opened a map, and was neither in quotes nor in a comment.
+	inMap  bool
+	quoted bool // an odd number of quotes, or a #, came before in this line
+	last   byte // the last that was not white space
+}
+
+// isComment reports whether a line holds no values. A line with a quote may be the end of a quoted value, whatever it begins with.
+func isComment(line []byte) bool {
+	rest := bytes.TrimLeft(line, " \t")
+	return len(rest) > 0 && rest[0] == '#' && !bytes.ContainsAny(rest, `"'`)
+}
+
+// add counts a line, or a part of it. A comment costs the parser as much as a pair.
+func (c *counter) add(line []byte, comment bool) {
+	if comment || line[0] == '.' || line[0] == '%' { // the end of a document, or a directive
+		c.total += 2
+	}
+	if comment {
+		return
+	}
+	for i, b := range line {
+		ends := i+1 == len(line) || line[i+1] <= ' '
+		switch b {
+		case '[':
+			c.total, c.paid, c.inMap = c.total+1, false, false
+		case '{':
+			c.total, c.paid, c.inMap = c.total+2, !c.quoted, !c.quoted
+		case ',':
+			c.total, c.paid = c.total+2, c.inMap
+		case '}', ']':
+			c.paid, c.inMap = false, false
+		case '\n':
+			c.quoted = false
+		case ':':
+			if ends || bytes.IndexByte([]byte(`,[]{}"'`), line[i+1]) >= 0 || i > 0 && bytes.IndexByte([]byte(`]}"' `), line[i-1]) >= 0 {
+				if !c.paid {
+					c.total += 2
+				}
+				c.paid = false
+			}
+		case '?':
+			c.total += 2
+		case '#':
+			c.total, c.quoted = c.total+2, true
+		case '&', '!', '*':
+			c.total++
+		case '"', '\'':
+			c.quoted = !c.quoted
+			if c.last == '"' || c.last == '\'' { // values without a comma between them
+				c.total++
+			}
+		case '-':
+			if ends {
+				c.total++
+			} else if i >= 4 && len(bytes.Trim(line[i-4:i], "0123456789")) == 0 { // the parser tries four forms of dates on it
+				c.total += 3
+			}
+		}
+		if b > ' ' {
+			c.last = b
+		}
+	}
+}
+
+// meter hands a text to the parser in small parts, and stops it when the nesting or one pair of brackets passes its limit.
+// It implements io.Reader and yaml.LoaderLimitsPlugin.
+type meter struct {
+	rest, line []byte // what is left of the text, and of the present line
+	number     int    // of the present line
+	comment    bool   // the present line is one
+	values     counter
+	// opened is the line where the parser last began a list or map outside all brackets, and before is the count of values then.
+	opened, before int
+	// streamed is how many levels of brackets the parser is known to read without keeping their tokens.
+	streamed int
+	// longest is the most values between two such beginnings.
+	longest int
+	wrong   *fault
+}
+
+var errLimit = errors.New("past a limit")
+
+// Read implements io.Reader.
+func (m *meter) Read(p []byte) (int, error) {
+	if len(m.line) == 0 {
+		if len(m.rest) == 0 {
+			return 0, io.EOF
+		}
+		end := bytes.IndexByte(m.rest, '\n') + 1
+		if end == 0 {
+			end = len(m.rest)
+		}
+		m.line, m.rest, m.number = m.rest[:end], m.rest[end:], m.number+1
+		m.comment = isComment(m.line)
+	}
+	n := copy(p, m.line[:min(len(m.line), 512)])
+	m.values.add(m.line[:n], m.comment)
+	m.line = m.line[n:]
+	m.longest = max(m.longest, m.values.total-m.before)
+	if m.values.total+(bracketWeight-1)*m.longest > maxValues {
+		m.wrong = faultf(max(m.opened, 1), nil, "the file has more than %d keys and values, which is the limit. Those in the largest pair of "+
+			"brackets count %d times: close the bracket, or write the list or map with indentation", maxValues, bracketWeight)
+		return 0, errLimit
+	}
+	return n, nil
+}
+
+// CheckDepth implements yaml.LoaderLimitsPlugin.
+func (m *meter) CheckDepth(depth int, ctx *yaml.DepthContext) error {
+	if depth > maxDepth {
+		m.wrong = tooDeep(m.number)
+		return errLimit
+	}
+	if ctx.Kind != yaml.DepthKindFlow || depth <= m.streamed+1 {
+		m.opened, m.before = m.number, m.values.total
+	}
+	return nil
+}
+
+// CheckAlias implements yaml.LoaderLimitsPlugin. The parser expands no alias: resolve does, and counts them.
+func (*meter) CheckAlias(int, int) error { return nil }

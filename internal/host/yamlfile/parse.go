@@ -1,0 +1,120 @@
+package yamlfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// maxReparsed bounds the bytes that are parsed again after repairs.
+const maxReparsed = 256 << 10
+
+// version12 is a directive that the parser refuses, although it reads that version.
+var version12 = regexp.MustCompile(`(?m)^%YAML[ \t]+1\.2\b`)
+
+// parse returns the top node of each document.
+func parse(text []byte) ([]*yaml.Node, *fault) {
+	if bytes.IndexByte(text, '\r') >= 0 {
+		text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
+	}
+	values, wrong := checkText(text)
+	if wrong != nil {
+		return nil, wrong
+	}
+	if values > manyValues {
+		defer saveMemory()()
+	}
+	if head := text[:min(len(text), 4096)]; version12.Match(head) {
+		text = append(version12.ReplaceAll(head, []byte("%YAML 1.1")), text[len(head):]...)
+	}
+	streamed := 0
+	if bytes.HasPrefix(text, []byte("{")) && json.Valid(text) {
+		// The parser keeps the tokens of whatever may turn out to be a key. After --- neither the object nor its values can.
+		text, streamed = append([]byte("--- "), text...), 2
+	}
+	for reparsed := len(text); ; reparsed += len(text) {
+		m := &meter{rest: text, streamed: streamed}
+		documents, err := load(m)
+		if m.wrong != nil || err == nil {
+			return documents, m.wrong
+		}
+		syntax, ok := errors.AsType[*yaml.LoadError](err)
+		if !ok || syntax.Mark.Line == 0 {
+			return nil, faultf(max(m.number, 1), nil, "not valid YAML: %v", err)
+		}
+		repaired := repair(text, syntax.Mark)
+		if repaired == nil || reparsed > maxReparsed {
+			return nil, syntaxFault(text, syntax)
+		}
+		text = repaired
+	}
+}
+
+func load(m *meter) (documents []*yaml.Node, err error) {
+	loader, err := yaml.NewLoader(m, yaml.WithPlugin(m))
+	for err == nil {
+		var document yaml.Node
+		if err = loader.Load(&document); err == nil {
+			documents = append(documents, document.Content...)
+		}
+		if len(documents) > maxEntries {
+			m.wrong = faultf(document.Line, nil, "the file has more than %d documents, which is the limit", maxEntries)
+			return nil, errLimit
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return documents, nil
+	}
+	return nil, err
+}
+
+// repair rewrites two forms that are not YAML, but that failoverd has always read: a lone dash in a one-line list,
+// and a comment right after a quote or a bracket. It returns nil if something else is at the mark.
+func repair(text []byte, at yaml.Mark) []byte {
+	i := 0
+	for range at.Line - 1 {
+		i += bytes.IndexByte(text[i:], '\n') + 1
+	}
+	for column := 1; i < len(text) && (column < at.Column || text[i]&0xc0 == 0x80); i++ {
+		if text[i]&0xc0 != 0x80 { // the first byte of a character
+			column++
+		}
+	}
+	switch rest := text[i:]; {
+	case bytes.HasPrefix(rest, []byte("-,")) || bytes.HasPrefix(rest, []byte("-]")):
+		return slices.Concat(text[:i], []byte(`"-"`), rest[1:])
+	case bytes.HasPrefix(rest, []byte("#")) && i > 0 && text[i-1] > ' ':
+		return slices.Concat(text[:i], []byte(" "), rest)
+	}
+	return nil
+}
+
+// bracketedAddress finds an IPv6 address with a port that has no quotes around it.
+var bracketedAddress = regexp.MustCompile(`(^|[\s\[{,])(\w+://)?\[[0-9A-Fa-f:.]+\]:\d`)
+
+func syntaxFault(text []byte, e *yaml.LoadError) *fault {
+	wrong := faultf(e.Mark.Line, nil, "not valid YAML at column %d: %s", e.Mark.Column, e.Message)
+	if e.Stage == yaml.ComposerStage { // its message repeats the word, which may be a password that begins with *
+		wrong.message = fmt.Sprintf("the alias at column %d has no anchor above it in this document: "+
+			"define one with &NAME, or put the value in quotes", e.Mark.Column)
+	}
+	wrong.from = wrong.line
+	if from := e.ContextMark.Line; from > 0 && from != wrong.line {
+		wrong.from = from
+		wrong.message += fmt.Sprintf(" (%s that begins in line %d)", e.ContextMsg, from)
+	}
+	line := lineOf(text, wrong.line)
+	switch line = line[:min(len(line), 4096)]; {
+	case bracketedAddress.Match(line):
+		wrong.message += `; put an IPv6 address in quotes: "[::1]:3306"`
+	case bytes.HasPrefix(bytes.TrimLeft(line, " "), []byte("\t")):
+		wrong.message += "; indent with spaces, not with tabs"
+	}
+	return wrong
+}

@@ -1,0 +1,175 @@
+package yamlfile
+
+import (
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// resolve makes one mapping of the documents, without aliases and merge keys. It changes their nodes.
+func resolve(documents []*yaml.Node) (*yaml.Node, *fault) {
+	r := resolver{anchored: map[*yaml.Node]extent{}}
+	c := combiner{keys: map[*yaml.Node]map[string]int{}}
+	root := c.own(&yaml.Node{Kind: yaml.MappingNode, Line: 1})
+	for _, document := range documents {
+		if _, wrong := r.walk(&document, nil, 0); wrong != nil {
+			return nil, wrong
+		}
+		if isNull(document) {
+			continue
+		}
+		if document.Kind != yaml.MappingNode {
+			return nil, faultf(document.Line, nil, "want lines of the form \"key: value\", not %s", kindOf(document))
+		}
+		root.Style |= document.Style
+		if wrong := c.add(root, document, nil); wrong != nil {
+			return nil, wrong
+		}
+	}
+	return root, nil
+}
+
+// extent is the size of a node with its aliases expanded.
+type extent struct{ values, bytes, depth int }
+
+// resolver replaces aliases by what they stand for, which is shared and not copied, and merge keys by the pairs that they bring.
+type resolver struct {
+	total extent
+	// anchored has the nodes with an anchor that were walked to their end.
+	anchored map[*yaml.Node]extent
+}
+
+// walk resolves the node in slot, and returns how many levels of lists and maps it has. Above it are depth levels.
+func (r *resolver) walk(slot **yaml.Node, at *place, depth int) (levels int, wrong *fault) {
+	n, before := *slot, r.total
+	if n.Kind == yaml.AliasNode {
+		size, ended := r.anchored[n.Alias]
+		if !ended {
+			return 0, faultf(n.Line, at, "the alias is inside its own anchor")
+		}
+		if depth+size.depth > maxDepth {
+			return 0, tooDeep(n.Line)
+		}
+		*slot = n.Alias
+		return size.depth, r.count(n, size)
+	}
+	if wrong := checkNode(n, at, depth); wrong != nil {
+		return 0, wrong
+	}
+	if wrong := r.count(n, extent{values: 1, bytes: len(n.Value)}); wrong != nil {
+		return 0, wrong
+	}
+	for i := range n.Content {
+		below := at
+		if n.Kind == yaml.SequenceNode {
+			below = at.item(i)
+		} else if i%2 == 1 {
+			below = at.under(n.Content[i-1].Value)
+		}
+		inner, wrong := r.walk(&n.Content[i], below, depth+1)
+		if wrong != nil {
+			return 0, wrong
+		}
+		levels = max(levels, inner+1)
+	}
+	if n.Kind == yaml.MappingNode {
+		wrong = flatten(n, at)
+	}
+	if n.Anchor != "" {
+		r.anchored[n] = extent{r.total.values - before.values, r.total.bytes - before.bytes, levels}
+	}
+	return levels, wrong
+}
+
+func (r *resolver) count(n *yaml.Node, size extent) *fault {
+	r.total.values += size.values
+	r.total.bytes += size.bytes
+	if r.total.values > maxExpandedValues || r.total.bytes > maxExpandedBytes {
+		return faultf(n.Line, nil, "the aliases expand to more than %d keys and values or %d MiB, which is the limit",
+			maxExpandedValues, maxExpandedBytes>>20)
+	}
+	return nil
+}
+
+func checkNode(n *yaml.Node, at *place, depth int) *fault {
+	switch {
+	case n.Kind != yaml.ScalarNode && depth >= maxDepth:
+		return tooDeep(n.Line)
+	case len(n.Value) > maxScalar:
+		return faultf(n.Line, at, "a key or value is longer than %d KiB, which is the limit", maxScalar>>10)
+	case n.Kind == yaml.SequenceNode && len(n.Content) > maxEntries, len(n.Content) > 2*maxEntries:
+		return tooManyEntries(n, at)
+	case n.Tag == "!!binary":
+		return faultf(n.Line, at, "failoverd reads no !!binary value: write the text itself")
+	}
+	return nil
+}
+
+func tooManyEntries(n *yaml.Node, at *place) *fault {
+	return faultf(n.Line, at, "a list or map has more than %d entries, which is the limit", maxEntries)
+}
+
+// flatten checks the keys of a mapping and applies its merge key. The mapping's own keys win, then the earlier merged mappings.
+func flatten(n *yaml.Node, at *place) *fault {
+	lines, merge := make(map[string]int, len(n.Content)/2), -1
+	for i := 0; i < len(n.Content); i += 2 {
+		splitPair(n, i)
+		key := n.Content[i]
+		if key.Kind != yaml.ScalarNode {
+			return faultf(key.Line, at, "a key is %s: put the value in quotes if it has brackets, as in \"[::1]:3306\"", kindOf(key))
+		}
+		if first, twice := lines[key.Value]; twice {
+			return faultf(key.Line, at.under(key.Value), "duplicate key, it is in line %d too", first)
+		}
+		if lines[key.Value] = key.Line; key.Value == "<<" && isPlain(key) {
+			merge = i
+		}
+	}
+	if merge < 0 {
+		return nil
+	}
+	line, sources := n.Content[merge].Line, []*yaml.Node{n.Content[merge+1]}
+	if sources[0].Kind == yaml.SequenceNode {
+		sources = sources[0].Content
+	}
+	n.Content = slices.Delete(n.Content, merge, merge+2)
+	for _, source := range sources {
+		if source.Kind != yaml.MappingNode {
+			return faultf(line, at, "<< takes a map or a list of maps, not %s", kindOf(source))
+		}
+		for pair := range slices.Chunk(source.Content, 2) {
+			if _, overridden := lines[pair[0].Value]; !overridden {
+				lines[pair[0].Value] = pair[0].Line
+				n.Content = append(n.Content, pair...)
+			}
+		}
+	}
+	if len(n.Content) > 2*maxEntries {
+		return tooManyEntries(n, at)
+	}
+	return nil
+}
+
+// splitPair reads {port:3306} as a key and its value, as failoverd always has. YAML sees one key without a value there.
+func splitPair(n *yaml.Node, i int) {
+	key, value := *n.Content[i], n.Content[i+1]
+	if name, text, found := strings.Cut(key.Value, ":"); found && n.Style&yaml.FlowStyle != 0 && isPlain(&key) && isEmpty(value) {
+		n.Content[i+1] = &yaml.Node{Kind: yaml.ScalarNode, Value: text, Line: key.Line}
+		key.Value = name
+		n.Content[i] = new(key)
+	}
+}
+
+func isPlain(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Style&^yaml.TaggedStyle == 0 }
+func isEmpty(n *yaml.Node) bool { return isNull(n) && n.Value == "" }
+
+func kindOf(n *yaml.Node) string {
+	switch n.Kind {
+	case yaml.MappingNode:
+		return "a map"
+	case yaml.SequenceNode:
+		return "a list"
+	}
+	return "a single value"
+}

@@ -1,0 +1,123 @@
+// Package yamlfile is the one reader of the YAML that people write: configurations and inventories.
+//
+// It reads all documents of a file as one, applies merge keys, keeps the text of a scalar, and refuses input past its limits.
+// An error names the file, the line and the key. It never quotes a line, because a line may hold a secret by mistake.
+package yamlfile
+
+import (
+	"fmt"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/failoverd/failoverd/internal/host/textfile"
+)
+
+// File is a parsed file, with its documents combined and its aliases and merge keys resolved.
+type File struct {
+	name string
+	text []byte
+	root *yaml.Node // a mapping
+}
+
+// Read reads and parses the file at path.
+func Read(path string) (*File, error) {
+	text, err := textfile.Read(path)
+	if err != nil {
+		return nil, err
+	}
+	return Parse(path, text)
+}
+
+// Parse parses source, which errors call name.
+func Parse(name string, source []byte) (*File, error) {
+	if len(source) > textfile.MaxBytes {
+		return nil, textfile.TooLong(name)
+	}
+	f := &File{name: name, text: textfile.Decode(source)}
+	documents, wrong := parse(f.text)
+	if wrong == nil {
+		f.root, wrong = resolve(documents)
+	}
+	if wrong != nil {
+		return nil, f.explain(wrong)
+	}
+	return f, nil
+}
+
+// Decode fills the struct that out points to, by the yaml tags of its fields. A key that the file leaves out or leaves empty
+// keeps its value in out, and a key that out does not have is an error. The doubts are about values that were read,
+// but perhaps not as their writer meant.
+func (f *File) Decode(out any) (doubts []error, err error) {
+	d := decoder{file: f, fields: map[reflect.Type]map[string]int{}}
+	if wrong := d.decode(f.root, reflect.ValueOf(out).Elem(), nil); wrong != nil {
+		return nil, f.explain(wrong)
+	}
+	for _, doubt := range d.doubts {
+		doubts = append(doubts, f.explain(doubt))
+	}
+	return doubts, nil
+}
+
+// Has reports whether the file gives a value to a key of the top level.
+func (f *File) Has(key string) bool {
+	_, value := child(f.root, key)
+	return value != nil && !isNull(value)
+}
+
+// ErrorAt returns an error that begins with "NAME:LINE: ". The line is that of place, or of its nearest parent in the file.
+// A place is written $.targets[0].path, with a key in single quotes if it may hold a dot.
+func (f *File) ErrorAt(place, message string) error {
+	line, node := 1, f.root
+	for _, step := range steps.FindAllStringSubmatch(place, -1) {
+		var start *yaml.Node
+		if index, err := strconv.Atoi(step[3]); err != nil {
+			start, node = child(node, step[1]+step[2])
+		} else if node.Kind == yaml.SequenceNode && index < len(node.Content) {
+			start, node = node.Content[index], node.Content[index]
+		}
+		if start == nil {
+			break
+		}
+		line = start.Line
+	}
+	return f.explain(&fault{line: line, message: message})
+}
+
+var steps = regexp.MustCompile(`\.'([^']*)'|\.([^.\[]+)|\[(\d+)\]`)
+
+// child returns a key of a mapping and its value, or nil for both.
+func child(mapping *yaml.Node, name string) (key, value *yaml.Node) {
+	for i := 0; mapping.Kind == yaml.MappingNode && i < len(mapping.Content); i += 2 {
+		if mapping.Content[i].Value == name {
+			return mapping.Content[i], mapping.Content[i+1]
+		}
+	}
+	return nil, nil
+}
+
+func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
+
+// place is the way from the top of a file to a value. The top itself is nil.
+type place struct {
+	parent *place
+	key    string
+	index  int // in a list, from 1; 0 under a key
+}
+
+func (p *place) under(key string) *place { return &place{parent: p, key: key} }
+func (p *place) item(i int) *place       { return &place{parent: p, index: i + 1} }
+
+// String writes the place as the manual does: targets[0].path.
+func (p *place) String() string {
+	switch {
+	case p == nil:
+		return ""
+	case p.index > 0:
+		return fmt.Sprintf("%s[%d]", p.parent, p.index-1)
+	}
+	return strings.TrimPrefix(p.parent.String()+"."+shorten(p.key, longestShown), ".")
+}
