@@ -23,6 +23,16 @@ type Names struct {
 	Readers string `yaml:"readers"`
 }
 
+// all returns the full names of a product: those that clients ask for, then that of the stamp.
+func (n Names) all() (names []string) {
+	for _, name := range []string{n.Writer, n.Readers} {
+		if name != "" {
+			names = append(names, FullName(name))
+		}
+	}
+	return append(names, stampName(n))
+}
+
 // Type is that of a record.
 type Type string
 
@@ -90,6 +100,8 @@ func Check(products map[string]Names, zone string) (key, why string) {
 				return key, fmt.Sprintf("%q is not a host name", one.name)
 			case zone != "" && name != FullName(zone) && !strings.HasSuffix(name, "."+FullName(zone)):
 				return key, fmt.Sprintf("%s is not in the zone %s", one.name, zone)
+			case IsStamp(name):
+				return key, fmt.Sprintf("%s begins with %s, which is for failoverd's own records", one.name, stampLabel)
 			case owner[name] != "":
 				return key, fmt.Sprintf("%s is the name of %s too", one.name, owner[name])
 			}

@@ -3,6 +3,7 @@ package record
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -27,12 +28,17 @@ func (s Stamp) set(n Names, ttl time.Duration) Set {
 	return Set{Name: stampName(n), Type: TXT, TTL: ttl, Values: []string{s.String()}}
 }
 
+const stampLabel = "_failoverd."
+
+// IsStamp says whether a name is that of a stamp. Only its TXT record matters, and of other names only the other types.
+func IsStamp(name string) bool { return strings.HasPrefix(name, stampLabel) }
+
 // stampName is below a name of the product, because a CNAME has its name for itself.
 func stampName(n Names) string {
 	if n.Writer == "" {
-		return "_failoverd." + FullName(n.Readers)
+		return stampLabel + FullName(n.Readers)
 	}
-	return "_failoverd." + FullName(n.Writer)
+	return stampLabel + FullName(n.Writer)
 }
 
 // findStamp returns the stamp among the sets. A wildcard of the zone may show another text under its name.

@@ -6,15 +6,10 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
-
-	"github.com/failoverd/failoverd/internal/follow/record"
 )
 
 // refusal says why the server did not do what it was asked, and what to do about it.
 func (s *session) refusal(answer *dns.Msg) error {
-	if answer.Rcode == dns.RcodeNXRrset || answer.Rcode == dns.RcodeYXRrset {
-		return record.ErrOvertaken
-	}
 	return fmt.Errorf("DNS server %s refuses with %s: %s", s.address(), code(answer), s.reason(answer))
 }
 

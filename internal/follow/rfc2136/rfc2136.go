@@ -24,6 +24,8 @@ type Config struct {
 	TTL      time.Duration           `yaml:"ttl"` // default record.DefaultTTL
 	Key      Key                     `yaml:"key"`
 	Products map[string]record.Names `yaml:"products"`
+
+	keeper record.Keeper
 }
 
 // Key is a TSIG key, as tsig-keygen makes it.
@@ -68,12 +70,23 @@ func (c *Config) Name() string { return "dns " + c.Server + " " + c.Zone }
 
 // Sync implements follow.Sink.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
+	return c.visit(ctx, d, func(job record.Job) ([]string, error) { return c.keeper.Sync(ctx, job, dry) })
+}
+
+// Move implements follow.Mover.
+func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
+	return c.visit(ctx, d, func(job record.Job) ([]string, error) { return c.keeper.Move(ctx, job, products) })
+}
+
+// visit does some work on one connection, which ends with ctx.
+func (c *Config) visit(ctx context.Context, d *publish.Document, work func(record.Job) ([]string, error)) ([]string, error) {
 	s, err := c.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer s.connection.Close()
-	return record.Sync(ctx, s, d, c.Products, c.TTL, record.System, dry)
+	defer context.AfterFunc(ctx, func() { _ = s.connection.Close() })()
+	return work(record.Job{Zone: s, Document: d, Products: c.Products, TTL: c.TTL, Lookup: record.System})
 }
 
 func (c *Config) address() string {

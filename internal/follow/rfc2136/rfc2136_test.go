@@ -3,6 +3,8 @@ package rfc2136
 import (
 	"context"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -89,7 +91,8 @@ func TestOfTwoFollowersTheNewerOneWins(t *testing.T) {
 			_, err := c.Sync(t.Context(), document(epoch+1, epoch+1, "new.example.net"), false)
 			require.NoError(t, err)
 		}}
-		_, err = record.Sync(t.Context(), &late, document(epoch, epoch, "old.example.net"), c.Products, 0, record.System, false)
+		job := record.Job{Zone: &late, Document: document(epoch, epoch, "old.example.net"), Products: c.Products, Lookup: record.System}
+		_, err = new(record.Keeper).Sync(t.Context(), job, false)
 		require.ErrorContains(t, err, fmt.Sprintf("the records are from epoch %d", epoch+1))
 		require.NoError(t, slow.connection.Close())
 		assert.Equal(t, []string{"CNAME 5 new.example.net."}, ask(t, c, "shop.db.example.net", dns.TypeCNAME))
@@ -102,12 +105,79 @@ type overtaken struct {
 	meanwhile func()
 }
 
-func (o *overtaken) Change(ctx context.Context, remove, add []record.Set) error {
+func (o *overtaken) Change(ctx context.Context, updates []record.Update) error {
 	if o.meanwhile != nil {
 		o.meanwhile()
 		o.meanwhile = nil
 	}
-	return o.session.Change(ctx, remove, add)
+	return o.session.Change(ctx, updates)
+}
+
+// counted is a session that counts its round trips.
+type counted struct {
+	*session
+	reads, changes int
+}
+
+func (c *counted) Read(ctx context.Context, names []string) ([]record.Entry, error) {
+	c.reads++
+	return c.session.Read(ctx, names)
+}
+
+func (c *counted) Change(ctx context.Context, updates []record.Update) error {
+	c.changes++
+	return c.session.Change(ctx, updates)
+}
+
+func TestAFleetNeedsFewRoundTrips(t *testing.T) {
+	t.Parallel()
+	c := bind(t)
+	c.Products = map[string]record.Names{}
+	d := &publish.Document{Version: 1, Products: map[string]publish.Product{}}
+	for i := range 200 {
+		name := fmt.Sprintf("p%03d", i)
+		c.Products[name] = record.Names{Writer: name + ".db.example.net", Readers: name + "-ro.db.example.net"}
+		d.Products[name] = document(1, 1, "db1.example.net", "10.0.0.2", "10.0.0.3").Products["shop"]
+	}
+	s, err := c.dial(t.Context())
+	require.NoError(t, err)
+	defer s.connection.Close()
+	zone := &counted{session: s}
+	changes, err := new(record.Keeper).Sync(t.Context(), record.Job{Zone: zone, Document: d, Products: c.Products}, false)
+	require.NoError(t, err)
+	assert.Len(t, changes, 400)
+	assert.Equal(t, [2]int{10, 10}, [2]int{zone.reads, zone.changes})
+	assert.Equal(t, []string{"A 5 10.0.0.2", "A 5 10.0.0.3"}, ask(t, c, "p199-ro.db.example.net", dns.TypeA))
+
+	d.Version, d.Products["p199"] = 2, document(2, 2, "db2.example.net", "10.0.0.2", "10.0.0.3").Products["shop"]
+	changes, err = c.Move(t.Context(), d, []string{"p199", "another"})
+	require.NoError(t, err)
+	assert.Equal(t, []string{"p199.db.example.net CNAME db2.example.net, TTL 5s"}, changes)
+	assert.Equal(t, []string{"CNAME 5 db2.example.net."}, ask(t, c, "p199.db.example.net", dns.TypeCNAME))
+	changes, err = c.Sync(t.Context(), d, false)
+	require.NoError(t, err)
+	assert.Empty(t, changes)
+}
+
+func TestASilentServerIsLeftWhenTheContextEnds(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer listener.Close()
+	t.Setenv("TSIG_SECRET", secret)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	go func() {
+		if conn, err := listener.Accept(); err == nil {
+			defer conn.Close()
+			_, _ = conn.Read(make([]byte, 1))
+			cancel()
+			_, _ = io.Copy(io.Discard, conn)
+		}
+	}()
+	c := Config{Server: listener.Addr().String(), Zone: "db.example.net", Products: names("shop.db.example.net"),
+		Key: Key{Name: "follow", Secret: config.Secret{Env: "TSIG_SECRET"}}}
+	_, err = c.Sync(ctx, document(1, 1, "db1.example.net"), false)
+	require.ErrorIs(t, err, context.Canceled)
 }
 
 func TestARefusalSaysWhatToDo(t *testing.T) {

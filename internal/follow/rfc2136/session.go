@@ -1,6 +1,7 @@
 package rfc2136
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,16 +16,21 @@ import (
 )
 
 const (
-	askTimeout = 3 * time.Second // for one question or update
+	askTimeout = 3 * time.Second // for one answer
 	fudge      = 300             // seconds that the clocks may differ (RFC 8945, 10)
+	// namesAtOnce is how many names are asked for before the first answer is read. Their questions fit into the socket's buffer.
+	namesAtOnce = 60
 )
+
+// updateLimit keeps an update below the 64 kB of a message, also with the longest names.
+var updateLimit = record.Size{Sets: 80, Records: 80, Chars: 16000}
 
 // session is one connection to the zone's server. Questions are signed as well: a server may show a zone of its own to
 // each key.
 type session struct {
 	*Config
-	client     *dns.Client
-	connection net.Conn
+	secret     string
+	connection *dns.Conn
 	now        func() time.Time
 }
 
@@ -35,55 +41,116 @@ func (c *Config) dial(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	client := &dns.Client{Net: "tcp", Timeout: askTimeout, TsigSecret: map[string]string{dns.CanonicalName(c.Key.Name): secret}}
-	connection, err := client.DialContext(ctx, c.address())
+	connection, err := (&dns.Client{Net: "tcp", Timeout: askTimeout}).DialContext(ctx, c.address())
 	if err != nil {
 		return nil, fmt.Errorf("the DNS server does not answer: %w", err)
 	}
-	return &session{Config: c, client: client, connection: connection.Conn, now: time.Now}, nil
+	return &session{Config: c, secret: secret, connection: connection, now: time.Now}, nil
 }
 
-// exchange returns the answer when it says that all is well, or that there is no such name.
-func (s *session) exchange(ctx context.Context, m *dns.Msg) (*dns.Msg, error) {
-	m.SetTsig(dns.CanonicalName(s.Key.Name), s.algorithm(), fudge, s.now().Unix())
-	// A dns.Conn would sign a second message as the continuation of the first.
-	answer, _, err := s.client.ExchangeWithConnContext(ctx, m, &dns.Conn{Conn: s.connection})
-	if answer != nil && answer.Rcode != dns.RcodeSuccess && answer.Rcode != dns.RcodeNameError {
-		return nil, s.refusal(answer)
-	}
-	if err == nil && answer.IsTsig() == nil {
-		err = errors.New("its answer is not signed")
-	}
+// exchange sends all messages and then reads their answers, so that they cost one round trip together (RFC 7766, 6.2.1.1). The answers
+// are in the order of the messages. Those that are no refusals have a valid signature.
+func (s *session) exchange(ctx context.Context, messages ...*dns.Msg) ([]*dns.Msg, error) {
+	answers, err := s.pipeline(messages)
 	if err != nil {
-		return nil, fmt.Errorf("DNS server %s: %w", s.address(), err)
+		return nil, fmt.Errorf("DNS server %s: %w", s.address(), cmp.Or(ctx.Err(), err))
 	}
-	return answer, nil
+	for _, answer := range answers {
+		if tsig := answer.IsTsig(); tsig != nil && tsig.Error != 0 {
+			return nil, s.refusal(answer)
+		}
+	}
+	return answers, nil
+}
+
+func (s *session) pipeline(messages []*dns.Msg) ([]*dns.Msg, error) {
+	if err := s.connection.SetWriteDeadline(time.Now().Add(askTimeout)); err != nil {
+		return nil, err
+	}
+	signatures := make([]string, len(messages))
+	for i, m := range messages {
+		m.Id = uint16(i)
+		m.SetTsig(dns.CanonicalName(s.Key.Name), s.algorithm(), fudge, s.now().Unix())
+		signed, signature, err := dns.TsigGenerate(m, s.secret, "", false)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := s.connection.Write(signed); err != nil {
+			return nil, err
+		}
+		signatures[i] = signature
+	}
+	answers := make([]*dns.Msg, len(messages))
+	for range messages {
+		if err := s.connection.SetReadDeadline(time.Now().Add(askTimeout)); err != nil {
+			return nil, err
+		}
+		raw, err := s.connection.ReadMsgHeader(nil)
+		if err != nil {
+			return nil, err
+		}
+		answer := new(dns.Msg)
+		if err := answer.Unpack(raw); err != nil {
+			return nil, err
+		}
+		if int(answer.Id) >= len(answers) || answers[answer.Id] != nil {
+			return nil, errors.New("it answers what was not asked")
+		}
+		answers[answer.Id] = answer
+		if isRefusal(answer) {
+			continue
+		}
+		if answer.IsTsig() == nil {
+			return nil, errors.New("its answer is not signed")
+		}
+		if err := dns.TsigVerify(raw, s.secret, signatures[answer.Id], false); err != nil {
+			return nil, err
+		}
+	}
+	return answers, nil
+}
+
+// isRefusal is false for an answer that says that all is well, or that there is no such name.
+func isRefusal(answer *dns.Msg) bool {
+	return answer.Rcode != dns.RcodeSuccess && answer.Rcode != dns.RcodeNameError
 }
 
 // Read implements record.Zone.
-func (s *session) Read(ctx context.Context, names []string) ([]record.Set, error) {
-	var sets []record.Set
-	for _, name := range names {
-		// A name that is a CNAME shows it to every question.
-		for _, of := range []uint16{dns.TypeA, dns.TypeAAAA, dns.TypeTXT} {
-			m := new(dns.Msg)
-			m.SetQuestion(name, of)
+func (s *session) Read(ctx context.Context, names []string) ([]record.Entry, error) {
+	names = names[:min(len(names), namesAtOnce)]
+	var questions []*dns.Msg
+	var about []int // the name of each question
+	for i, name := range names {
+		types := []uint16{dns.TypeA, dns.TypeAAAA} // a name that is a CNAME shows it to every question
+		if record.IsStamp(name) {
+			types = []uint16{dns.TypeTXT}
+		}
+		for _, of := range types {
+			m := new(dns.Msg).SetQuestion(name, of)
 			m.RecursionDesired = false
-			answer, err := s.exchange(ctx, m)
-			if err != nil {
-				return nil, err
-			}
-			if !answer.Authoritative {
-				return nil, fmt.Errorf("DNS server %s does not have the zone %s itself: name its primary server", s.address(), s.Zone)
-			}
-			for _, rr := range answer.Answer {
-				if strings.EqualFold(rr.Header().Name, name) {
-					sets = add(sets, name, rr)
-				}
+			questions, about = append(questions, m), append(about, i)
+		}
+	}
+	answers, err := s.exchange(ctx, questions...)
+	if err != nil {
+		return nil, err
+	}
+	entries := make([]record.Entry, len(names))
+	for i, answer := range answers {
+		name, entry := names[about[i]], &entries[about[i]]
+		switch {
+		case isRefusal(answer):
+			entry.Err = s.refusal(answer)
+		case !answer.Authoritative:
+			entry.Err = fmt.Errorf("DNS server %s does not have the zone %s itself: name its primary server", s.address(), s.Zone)
+		}
+		for _, rr := range answer.Answer {
+			if strings.EqualFold(rr.Header().Name, name) {
+				entry.Sets = add(entry.Sets, name, rr)
 			}
 		}
 	}
-	return sets, nil
+	return entries, nil
 }
 
 // add puts a record into its set.
@@ -113,47 +180,65 @@ func add(sets []record.Set, name string, rr dns.RR) []record.Set {
 	return sets
 }
 
+// Limit implements record.Zone.
+func (s *session) Limit() record.Size { return updateLimit }
+
 // Change implements record.Zone.
-func (s *session) Change(ctx context.Context, remove, add []record.Set) error {
-	m := new(dns.Msg)
-	m.SetUpdate(dns.Fqdn(s.Zone))
-	for _, set := range add {
-		if set.Type != record.TXT {
-			continue
-		}
-		if at := slices.IndexFunc(remove, func(r record.Set) bool { return r.Type == record.TXT }); at >= 0 {
-			m.Used(records(remove[at]))
+func (s *session) Change(ctx context.Context, updates []record.Update) error {
+	m := new(dns.Msg).SetUpdate(dns.Fqdn(s.Zone))
+	var aliases []record.Set
+	for _, u := range updates {
+		if expected, next := u.Stamps(); expected != nil {
+			m.Used(records(*expected))
 		} else {
-			m.RRsetNotUsed(records(set))
+			m.RRsetNotUsed(records(next))
+		}
+		for _, set := range u.Remove {
+			m.RemoveRRset(records(set)[:1])
+		}
+		for _, set := range u.Add {
+			m.Insert(records(set))
+			if set.Type == record.CNAME {
+				aliases = append(aliases, set)
+			}
 		}
 	}
-	for _, set := range remove {
-		m.RemoveRRset(records(set)[:1])
-	}
-	for _, set := range add {
-		m.Insert(records(set))
-	}
-	if _, err := s.exchange(ctx, m); err != nil {
+	answers, err := s.exchange(ctx, m)
+	if err != nil {
 		return err
 	}
-	return s.kept(ctx, add)
+	switch answer := answers[0]; answer.Rcode {
+	case dns.RcodeSuccess:
+		return s.kept(ctx, aliases)
+	case dns.RcodeNXRrset, dns.RcodeYXRrset:
+		return record.Refusal{Reason: errors.New("somebody else changed the records at the same time")}
+	case dns.RcodeRefused, dns.RcodeNotZone:
+		return record.Refusal{Reason: s.refusal(answer)}
+	default:
+		return s.refusal(answer)
+	}
 }
 
-// kept looks whether the server has what it took: it passes over a CNAME, without an error, where the name has other
+// kept looks whether the server has the CNAMEs that it took: it passes over one, without an error, where the name has other
 // records (RFC 2136, 3.4.2.2).
-func (s *session) kept(ctx context.Context, added []record.Set) error {
-	for _, set := range added {
-		if set.Type != record.CNAME {
-			continue
+func (s *session) kept(ctx context.Context, aliases []record.Set) error {
+	var questions []*dns.Msg
+	for _, set := range aliases {
+		m := new(dns.Msg).SetQuestion(set.Name, dns.TypeCNAME)
+		m.RecursionDesired = false
+		questions = append(questions, m)
+	}
+	answers, err := s.exchange(ctx, questions...)
+	if err != nil {
+		return err
+	}
+	for i, answer := range answers {
+		if isRefusal(answer) {
+			return s.refusal(answer)
 		}
-		have, err := s.Read(ctx, []string{set.Name})
-		if err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(have, func(h record.Set) bool { return h.Type == record.CNAME }) {
-			name := strings.TrimSuffix(set.Name, ".")
-			return fmt.Errorf("%s does not become a CNAME of %s: it has records of other types, and a CNAME cannot be beside them; remove those, "+
-				"or name another one under products", name, set.Values[0])
+		if !slices.ContainsFunc(answer.Answer, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeCNAME }) {
+			return record.Refusal{Reason: fmt.Errorf("%s does not become a CNAME of %s: it has records of other types, and a CNAME cannot "+
+				"be beside them; remove those, or name another one under products", strings.TrimSuffix(aliases[i].Name, "."), aliases[i].Values[0])}
 		}
 	}
 	return nil

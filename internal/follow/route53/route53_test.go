@@ -1,13 +1,8 @@
 package route53
 
 import (
-	"encoding/xml"
 	"fmt"
-	"net/http"
 	"net/http/httptest"
-	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -19,119 +14,13 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// The forms in which Route 53 takes and shows records (API reference, 2013-04-01).
-type (
-	rrset struct {
-		Name, Type    string
-		SetIdentifier string `xml:",omitempty"`
-		TTL           int64
-		Records       []value `xml:"ResourceRecords>ResourceRecord"`
-	}
-	value   struct{ Value string }
-	listing struct {
-		XMLName     xml.Name `xml:"https://route53.amazonaws.com/doc/2013-04-01/ ListResourceRecordSetsResponse"`
-		Sets        []rrset  `xml:"ResourceRecordSets>ResourceRecordSet"`
-		IsTruncated bool
-		MaxItems    int
-	}
-	batch struct {
-		XMLName xml.Name `xml:"https://route53.amazonaws.com/doc/2013-04-01/ ChangeResourceRecordSetsRequest"`
-		Changes []struct {
-			Action string
-			Set    rrset `xml:"ResourceRecordSet"`
-		} `xml:"ChangeBatch>Changes>Change"`
-	}
-)
-
-// service is a Route 53 with one zone. It keeps the rules that this package counts on: a batch is done as a whole or not
-// at all, DELETE needs the set as it is, CREATE needs that it is not there, and a CNAME has its name for itself.
-type service struct {
-	t    *testing.T
-	mu   sync.Mutex
-	sets []rrset
-	// before is called once, with the first batch.
-	before func()
-}
-
-func sortKey(name string) string {
-	labels := strings.Split(strings.TrimSuffix(name, "."), ".")
-	slices.Reverse(labels)
-	return strings.Join(labels, ".") + "."
-}
-
-func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	assert.Equal(s.t, "/2013-04-01/hostedzone/Z123/rrset", strings.TrimSuffix(r.URL.Path, "/"))
-	assert.Regexp(s.t, `^AWS4-HMAC-SHA256 Credential=AKTEST/\d+/us-east-1/route53/aws4_request`, r.Header.Get("Authorization"))
-	if r.Method == http.MethodGet {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		start := sortKey(r.URL.Query().Get("name"))
-		out := listing{MaxItems: maxSets}
-		for _, set := range s.sets {
-			if sortKey(set.Name) >= start {
-				out.Sets = append(out.Sets, set)
-			}
-		}
-		slices.SortStableFunc(out.Sets, func(a, b rrset) int { return strings.Compare(sortKey(a.Name)+a.Type, sortKey(b.Name)+b.Type) })
-		assert.NoError(s.t, xml.NewEncoder(w).Encode(out))
-		return
-	}
-	assert.Equal(s.t, http.MethodPost, r.Method)
-	var b batch
-	assert.NoError(s.t, xml.NewDecoder(r.Body).Decode(&b))
-	if before := s.before; before != nil {
-		s.before = nil
-		before()
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	next := slices.Clone(s.sets)
-	for _, change := range b.Changes {
-		at := slices.IndexFunc(next, func(h rrset) bool { return h.Name == change.Set.Name && h.Type == change.Set.Type })
-		cname := slices.ContainsFunc(next, func(h rrset) bool {
-			return h.Name == change.Set.Name && (h.Type == "CNAME" || change.Set.Type == "CNAME")
-		})
-		switch {
-		case change.Action == "DELETE" && at >= 0 && fmt.Sprint(next[at]) == fmt.Sprint(change.Set):
-			next = slices.Delete(next, at, at+1)
-		case change.Action == "CREATE" && at < 0 && !cname:
-			next = append(next, change.Set)
-		default:
-			w.WriteHeader(http.StatusBadRequest)
-			fmt.Fprintf(w, `<ErrorResponse `+
-				`xmlns="https://route53.amazonaws.com/doc/2013-04-01/"><Error><Type>Sender</Type><Code>InvalidChangeBatch</Code><Message>%s %s `+
-				`%s</Message></Error><RequestId>1</RequestId></ErrorResponse>`,
-				change.Action, change.Set.Name, change.Set.Type)
-			return
-		}
-	}
-	s.sets = next
-	fmt.Fprint(w, `<ChangeResourceRecordSetsResponse `+
-		`xmlns="https://route53.amazonaws.com/doc/2013-04-01/"><ChangeInfo><Id>/change/C1</Id><Status>PENDING</Status>`+
-		`<SubmittedAt>2026-01-01T00:00:00Z</SubmittedAt></ChangeInfo></ChangeResourceRecordSetsResponse>`)
-}
-
-// has returns a name's records as "TYPE TTL [{VALUE}…]".
-func (s *service) has(name string) (out []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, set := range s.sets {
-		if set.Name == name {
-			out = append(out, fmt.Sprint(set.Type, " ", set.TTL, " ", set.Records))
-		}
-	}
-	return out
-}
-
 // begin returns a config for a service on loopback, and makes sure that nothing else is asked.
 func begin(t *testing.T) (*service, *Config) {
 	t.Helper()
-	s := &service{t: t, sets: []rrset{
-		{Name: "example.net.", Type: "NS", TTL: 172800, Records: []value{{"ns.example."}}},
-		{Name: "shop.example.net.", Type: "A", TTL: 300, Records: []value{{"10.0.0.9"}}},
-		{Name: "weighted.example.net.", Type: "A", TTL: 60, SetIdentifier: "one", Records: []value{{"10.0.0.8"}}},
-		{Name: "mail.example.net.", Type: "MX", TTL: 300, Records: []value{{"10 mx.example."}}},
-	}}
+	s := newService(t)
+	s.put(rrset{Name: "shop.example.net.", Type: "A", TTL: 300, Records: []value{{"10.0.0.9"}}},
+		rrset{Name: "weighted.example.net.", Type: "A", TTL: 60, SetIdentifier: "one", Records: []value{{"10.0.0.8"}}},
+		rrset{Name: "mail.example.net.", Type: "MX", TTL: 300, Records: []value{{"10 mx.example."}}})
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 	for name, value := range map[string]string{
@@ -141,11 +30,11 @@ func begin(t *testing.T) (*service, *Config) {
 	} {
 		t.Setenv(name, value)
 	}
-	client, err := open(t.Context())
+	c := &Config{Zone: "Z123", Products: map[string]record.Names{"shop": {Writer: "shop.example.net", Readers: "shop-ro.example.net"}}}
+	_, err := c.job(t.Context(), nil)
 	require.NoError(t, err)
-	require.Equal(t, server.URL, aws.ToString(client.Options().BaseEndpoint))
-	return s, &Config{Zone: "Z123", Products: map[string]record.Names{"shop": {Writer: "shop.example.net", Readers: "shop-ro.example.net"}},
-		client: client}
+	require.Equal(t, server.URL, aws.ToString(c.zone.client.Options().BaseEndpoint))
+	return s, c
 }
 
 func document(epoch uint64, writer string, readers ...string) *publish.Document {
@@ -180,7 +69,7 @@ func TestOfTwoFollowersTheNewerOneWins(t *testing.T) {
 	s, c := begin(t)
 	for _, epoch := range []uint64{1, 11} { // without a stamp in the zone, and with one
 		s.before = func() {
-			_, err := c.Sync(t.Context(), document(epoch+1, "new.example.net"), false)
+			_, err := s.follower(c.Products).Sync(t.Context(), document(epoch+1, "new.example.net"), false)
 			assert.NoError(t, err)
 		}
 		_, err := c.Sync(t.Context(), document(epoch, "old.example.net"), false)

@@ -1,0 +1,27 @@
+package record
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Failures says why products are not up to date, by product.
+type Failures map[string]error
+
+// failuresShown keeps the error short when one cause stops a whole fleet. It goes into the log and into reports to the watchers.
+const failuresShown = 5
+
+// Err returns one error for all failures, or nil when there are none.
+func (f Failures) Err() error {
+	var errs []error
+	for i, name := range slices.Sorted(maps.Keys(f)) {
+		if i == failuresShown {
+			errs = append(errs, fmt.Errorf("%d of %d failed products are shown", failuresShown, len(f)))
+			break
+		}
+		errs = append(errs, fmt.Errorf("product %s: %w", name, f[name]))
+	}
+	return errors.Join(errs...)
+}

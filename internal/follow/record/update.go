@@ -1,0 +1,92 @@
+package record
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Update brings the records of one product up to date. The last set of Add is the new stamp. The old stamp is the last set of Remove,
+// if the zone has one.
+type Update struct {
+	Remove, Add []Set
+
+	product string
+	changes []string // for people, a line a record
+	// urgent says that the records lead to the writer of an earlier epoch.
+	urgent bool
+}
+
+// Stamps returns the stamp that the zone must have for the update, which is nil when it must have none, and the new one.
+func (u Update) Stamps() (expected *Set, next Set) {
+	if n := len(u.Remove); n > 0 && u.Remove[n-1].Type == TXT {
+		expected = &u.Remove[n-1]
+	}
+	return expected, u.Add[len(u.Add)-1]
+}
+
+func (u Update) equal(other Update) bool {
+	return slices.EqualFunc(u.Remove, other.Remove, Set.equal) && slices.EqualFunc(u.Add, other.Add, Set.equal)
+}
+
+// updateOf returns what turns the sets that a product has into those that it should have. It returns nil when nothing is to be done.
+func updateOf(product string, n Names, have, want []Set, stamp Stamp, ttl time.Duration) (*Update, error) {
+	held, set, stamped := findStamp(have, n)
+	if held.Epoch > stamp.Epoch {
+		return nil, fmt.Errorf("the records are from epoch %d, and this config is from epoch %d: they stay until a newer config arrives here; "+
+			"if the watchers were founded anew, remove the record %s",
+			held.Epoch, stamp.Epoch, strings.TrimSuffix(stampName(n), "."))
+	}
+	if held.After(stamp) { // this follower waits a little longer for other readers
+		return nil, nil
+	}
+	u := &Update{product: product, urgent: stamped && held.Epoch != stamp.Epoch}
+	u.Remove, u.Add = difference(have, want)
+	if len(u.Remove)+len(u.Add) == 0 && stamped && !u.urgent {
+		return nil, nil
+	}
+	if u.changes = describe(u.Remove, u.Add); len(u.changes) == 0 {
+		u.changes = []string{fmt.Sprintf("%s is from epoch %d", strings.TrimSuffix(n.all()[0], "."), stamp.Epoch)}
+	}
+	// The stamp may have been read after the writer, and another follower may have changed both in between. So a new epoch writes
+	// the writer even where it looked right.
+	for _, w := range want {
+		if u.urgent && w.Name == FullName(n.Writer) && !slices.ContainsFunc(u.Add, w.equal) {
+			u.Remove, u.Add = append(u.Remove, w), append(u.Add, w)
+		}
+	}
+	if stamped {
+		u.Remove = append(u.Remove, set)
+	}
+	u.Add = append(u.Add, stamp.set(n, ttl))
+	return u, nil
+}
+
+// difference is pure. Names that nothing is wanted of, and stamps, are left alone.
+func difference(have, want []Set) (remove, add []Set) {
+	for _, h := range have {
+		ours := slices.ContainsFunc(want, func(w Set) bool { return w.Name == h.Name })
+		if ours && h.Type != TXT && !slices.ContainsFunc(want, h.equal) {
+			remove = append(remove, h)
+		}
+	}
+	for _, w := range want {
+		if !slices.ContainsFunc(have, w.equal) {
+			add = append(add, w)
+		}
+	}
+	return remove, add
+}
+
+func describe(remove, add []Set) (changes []string) {
+	for _, s := range add {
+		changes = append(changes, s.String())
+	}
+	for _, s := range remove {
+		if !slices.ContainsFunc(add, func(a Set) bool { return a.Name == s.Name && a.Type == s.Type }) {
+			changes = append(changes, fmt.Sprintf("%s %s removed", strings.TrimSuffix(s.Name, "."), s.Type))
+		}
+	}
+	return changes
+}

@@ -1,0 +1,220 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+)
+
+// visit compares some products with a zone, and changes what differs.
+type visit struct {
+	Job
+	dry bool
+	// done hears of each product for which nothing is left to try.
+	done func(product string, failed bool)
+
+	left     int // products that are not done
+	changes  []string
+	failures Failures
+}
+
+// tries is how often a change is planned anew when others change the same records at the same time.
+const tries = 5
+
+// whileBusy is the pause before a request that the service has put off. It stays short, because a writer may wait for it.
+var whileBusy = retry.Backoff{First: 50 * time.Millisecond, Max: 400 * time.Millisecond}
+
+// run brings one group of products up to date after the other. It stops when the zone cannot be asked.
+func (v *visit) run(ctx context.Context, groups ...[]string) (changes []string, err error) {
+	v.left = len(slices.Concat(groups...))
+	for _, products := range groups {
+		if err := v.bring(ctx, products); err != nil {
+			return v.changes, errors.Join(fmt.Errorf("%w; %d of %d products wait for the next try", err, v.left, len(v.Products)),
+				v.failures.Err())
+		}
+	}
+	return v.changes, v.failures.Err()
+}
+
+// bring writes a new epoch as soon as it finds an old one. Other updates wait until all products are read.
+func (v *visit) bring(ctx context.Context, products []string) error {
+	var later []Update
+	err := v.compare(ctx, products, func(updates []Update) error {
+		var now []Update
+		for _, u := range updates {
+			if u.urgent {
+				now = append(now, u)
+			} else {
+				later = append(later, u)
+			}
+		}
+		return v.write(ctx, now, tries)
+	})
+	if err != nil {
+		return err
+	}
+	return v.write(ctx, later, tries)
+}
+
+// compare reads the names of the products once. After each request it calls found with the updates that have become known.
+func (v *visit) compare(ctx context.Context, products []string, found func([]Update) error) error {
+	var names []string
+	lastNameOf := map[string]string{} // a product can be judged when its last name is read
+	for _, product := range products {
+		if _, published := v.Document.Products[product]; !published {
+			v.finish(product, fmt.Errorf("it is not published, and its records stay; there are: %.300s",
+				strings.Join(slices.Sorted(maps.Keys(v.Document.Products)), ", ")))
+			continue
+		}
+		own := v.Products[product].all()
+		names, lastNameOf[slices.MaxFunc(own, inZoneOrder)] = append(names, own...), product
+	}
+	slices.SortFunc(names, inZoneOrder)
+	read := map[string]Entry{}
+	for len(names) > 0 {
+		var entries []Entry
+		if err := patiently(ctx, func() (err error) { entries, err = v.Zone.Read(ctx, names); return err }); err != nil {
+			return err
+		}
+		var ready []string
+		for i, entry := range entries {
+			read[names[i]] = entry
+			if product, last := lastNameOf[names[i]]; last {
+				ready = append(ready, product)
+			}
+		}
+		names = names[len(entries):]
+		known := Resolve(ctx, v.hosts(ready), v.Lookup)
+		if ctx.Err() != nil { // the addresses are missing for that reason alone
+			return ctx.Err()
+		}
+		if err := found(v.plan(ready, read, known)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func inZoneOrder(a, b string) int { return strings.Compare(SortKey(a), SortKey(b)) }
+
+// hosts returns the hosts whose addresses the products need.
+func (v *visit) hosts(products []string) (hosts []string) {
+	for _, product := range products {
+		for _, l := range leads(v.Document.Products[product], v.Products[product]) {
+			hosts = append(hosts, l.hosts()...)
+		}
+	}
+	return hosts
+}
+
+// plan returns the updates that the products need, and finishes those that need none.
+func (v *visit) plan(products []string, read map[string]Entry, known Addresses) (updates []Update) {
+	for _, product := range products {
+		if u, err := v.updateFor(product, read, known); u != nil {
+			updates = append(updates, *u)
+		} else {
+			v.finish(product, err)
+		}
+	}
+	return updates
+}
+
+// updateFor notes a host without an address as a failure, and goes on without that host.
+func (v *visit) updateFor(product string, read map[string]Entry, known Addresses) (*Update, error) {
+	p, n := v.Document.Products[product], v.Products[product]
+	var have, want []Set
+	for _, name := range n.all() {
+		if read[name].Err != nil {
+			return nil, read[name].Err
+		}
+		have = append(have, read[name].Sets...)
+	}
+	delete(v.failures, product)
+	for _, l := range leads(p, n) {
+		sets, err := l.sets(v.TTL, known)
+		v.fail(product, err)
+		want = append(want, sets...)
+	}
+	return updateOf(product, n, have, want, Stamp{Epoch: p.Epoch, Version: v.Document.Version}, v.TTL)
+}
+
+// write makes the updates, in batches that the zone takes.
+func (v *visit) write(ctx context.Context, updates []Update, tries int) error {
+	for len(updates) > 0 {
+		n := v.Zone.Limit().fit(updates)
+		if err := v.writeBatch(ctx, updates[:n], tries); err != nil {
+			return err
+		}
+		updates = updates[n:]
+	}
+	return nil
+}
+
+func (v *visit) writeBatch(ctx context.Context, batch []Update, tries int) error {
+	if !v.dry {
+		err := patiently(ctx, func() error { return v.Zone.Change(ctx, batch) })
+		if refusal, refused := errors.AsType[Refusal](err); refused {
+			return v.afterRefusal(ctx, batch, refusal, tries)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, u := range batch {
+		v.changes = append(v.changes, u.changes...)
+		v.finish(u.product, nil)
+	}
+	return nil
+}
+
+// afterRefusal reads the products of a batch again. If their records have changed, another follower was faster. If not, the zone does
+// not take one of the updates, and halving the batch finds it.
+func (v *visit) afterRefusal(ctx context.Context, batch []Update, refusal Refusal, tries int) error {
+	var products []string
+	for _, u := range batch {
+		products = append(products, u.product)
+	}
+	var again []Update
+	if err := v.compare(ctx, products, func(found []Update) error { again = append(again, found...); return nil }); err != nil {
+		return err
+	}
+	switch {
+	case tries > 1 && !slices.EqualFunc(again, batch, Update.equal):
+		return v.write(ctx, again, tries-1)
+	case len(again) > 1:
+		if err := v.write(ctx, again[:len(again)/2], tries); err != nil {
+			return err
+		}
+		return v.write(ctx, again[len(again)/2:], tries)
+	case len(again) == 1:
+		v.finish(again[0].product, refusal)
+	}
+	return nil
+}
+
+func (v *visit) fail(product string, err error) {
+	if err != nil {
+		v.failures[product] = errors.Join(v.failures[product], err)
+	}
+}
+
+func (v *visit) finish(product string, err error) {
+	v.fail(product, err)
+	v.left--
+	v.done(product, v.failures[product] != nil)
+}
+
+// patiently repeats a request for as long as the service is busy, or until ctx ends.
+func patiently(ctx context.Context, request func() error) error {
+	for pause := whileBusy.First; ; pause = whileBusy.Next(pause) {
+		if err := request(); !errors.Is(err, ErrBusy) || !retry.Sleep(ctx, retry.Jitter(pause)) {
+			return err
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+)
+
+// Zone is a service that has records.
+type Zone interface {
+	// Read returns an entry for each of the first names: for as many as one request covers, and for one at least. The names are
+	// sorted by SortKey.
+	Read(ctx context.Context, names []string) ([]Entry, error)
+	// Change makes all updates or none. It returns a Refusal when a stamp is not as its update expects.
+	Change(ctx context.Context, updates []Update) error
+	// Limit is the most that one call of Change takes.
+	Limit() Size
+}
+
+// Entry is what a zone has under one name.
+type Entry struct {
+	Sets []Set // of the types of this package
+	// Err says why this name cannot be used. Other names can.
+	Err error
+}
+
+// Refusal is the error of a change that the zone did not make because of what was in it. A part of it may succeed.
+type Refusal struct{ Reason error }
+
+func (r Refusal) Error() string { return r.Reason.Error() }
+
+// ErrBusy says that the service asks for a pause. The same request may succeed later.
+var ErrBusy = errors.New("the service is busy")
+
+// Size measures a change.
+type Size struct {
+	Sets, Records int
+	Chars         int // of all values, each with two quotes
+}
+
+func (s Size) plus(u Update) Size {
+	for _, set := range slices.Concat(u.Remove, u.Add) {
+		s.Sets++
+		s.Records += len(set.Values)
+		for _, value := range set.Values {
+			s.Chars += len(value) + 2
+		}
+	}
+	return s
+}
+
+// fit returns how many of the first updates stay within the limit. The first one always counts, because it cannot be divided.
+func (s Size) fit(updates []Update) int {
+	var sum Size
+	for i, u := range updates {
+		if sum = sum.plus(u); i > 0 && (sum.Sets > s.Sets || sum.Records > s.Records || sum.Chars > s.Chars) {
+			return i
+		}
+	}
+	return len(updates)
+}
+
+// SortKey returns a name with its labels reversed, such as net.example.shop. with the last dot. Route 53 lists a zone in the order of
+// these keys (API reference, ListResourceRecordSets).
+func SortKey(name string) string {
+	labels := strings.Split(strings.TrimSuffix(name, "."), ".")
+	slices.Reverse(labels)
+	return strings.Join(labels, ".") + "."
+}

@@ -1,0 +1,199 @@
+package route53
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/service/route53"
+	"github.com/aws/aws-sdk-go-v2/service/route53/types"
+	"github.com/aws/smithy-go"
+	"golang.org/x/time/rate"
+
+	"github.com/failoverd/failoverd/internal/follow/record"
+)
+
+const (
+	connectTimeout = 3 * time.Second
+	// maxBackoff keeps the waits between attempts within the time of a visit.
+	maxBackoff = time.Second
+	// region is where Route 53 is signed for when no region is configured: it is in all of them.
+	region = "us-east-1"
+	// pageSets is the most that one listing returns.
+	pageSets = 300
+	// An account may send 50 requests at once, and then 10 a second (developer guide, "Throttling for Amazon Route 53 API requests").
+	// Two followers with this share leave a fifth to other programs.
+	requestsAtOnce, requestsPerSecond = 20, 4
+)
+
+// batchLimit has Route 53's limits on records and characters (developer guide, "Quotas"). The limit on sets is ours: the account's
+// changes a second are limited too, and a large batch would use up what a moved writer needs.
+var batchLimit = record.Size{Sets: 100, Records: 1000, Chars: 32000}
+
+// zone is a hosted zone.
+type zone struct {
+	client *route53.Client
+	id     string
+	pace   *rate.Limiter
+}
+
+var _ record.Zone = (*zone)(nil)
+
+func loadAWS(ctx context.Context) (aws.Config, error) {
+	cfg, err := config.LoadDefaultConfig(ctx,
+		config.WithRetryer(func() aws.Retryer {
+			return retry.NewStandard(func(o *retry.StandardOptions) { o.MaxBackoff = maxBackoff })
+		}),
+		config.WithHTTPClient(awshttp.NewBuildableClient().WithDialerOptions(func(d *net.Dialer) { d.Timeout = connectTimeout })))
+	if err != nil {
+		return aws.Config{}, fmt.Errorf("load the configuration of AWS: %w", err)
+	}
+	return cfg, nil
+}
+
+func newZone(cfg aws.Config, id string) *zone {
+	cfg.Region = cmp.Or(cfg.Region, region)
+	// The SDK would repeat a throttled request too, but outside of the pace and with pauses of up to maxBackoff.
+	notWhenBusy := retry.IsErrorRetryableFunc(func(err error) aws.Ternary {
+		if isBusy(err) {
+			return aws.FalseTernary
+		}
+		return aws.UnknownTernary
+	})
+	client := route53.NewFromConfig(cfg, func(o *route53.Options) {
+		o.Retryer = retry.NewStandard(func(o *retry.StandardOptions) {
+			o.MaxBackoff, o.Retryables = maxBackoff, append([]retry.IsErrorRetryable{notWhenBusy}, o.Retryables...)
+		})
+	})
+	return &zone{client: client, id: id, pace: rate.NewLimiter(requestsPerSecond, requestsAtOnce)}
+}
+
+// isBusy is true for Throttling and for PriorRequestNotComplete.
+func isBusy(err error) bool {
+	return retry.IsErrorThrottles(retry.DefaultThrottles).IsErrorThrottle(err).Bool()
+}
+
+// ask sends a request when the pace allows it.
+func (z *zone) ask(ctx context.Context, request func() error) error {
+	if err := z.pace.Wait(ctx); err != nil {
+		return fmt.Errorf("the target's timeout is over at %d requests a second: %w", requestsPerSecond,
+			cmp.Or(ctx.Err(), context.DeadlineExceeded))
+	}
+	err := request()
+	if isBusy(err) {
+		return fmt.Errorf("%w: %w", record.ErrBusy, err)
+	}
+	return err
+}
+
+// Read implements record.Zone. It lists one page from the first name on, so the records of others between two names are skipped.
+func (z *zone) Read(ctx context.Context, names []string) ([]record.Entry, error) {
+	var page *route53.ListResourceRecordSetsOutput
+	err := z.ask(ctx, func() (err error) {
+		page, err = z.client.ListResourceRecordSets(ctx, &route53.ListResourceRecordSetsInput{HostedZoneId: &z.id,
+			StartRecordName: &names[0], MaxItems: aws.Int32(pageSets)})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	listed := map[string][]types.ResourceRecordSet{}
+	for _, set := range page.ResourceRecordSets {
+		name := record.FullName(aws.ToString(set.Name))
+		listed[name] = append(listed[name], set)
+	}
+	// The order is certain only up to the first escaped character, such as the \052 of a wildcard.
+	next, _, _ := strings.Cut(record.SortKey(record.FullName(aws.ToString(page.NextRecordName))), `\`)
+	var entries []record.Entry
+	for i, name := range names {
+		if i > 0 && page.IsTruncated && record.SortKey(name) >= next {
+			break
+		}
+		entries = append(entries, entryOf(name, listed[name]))
+	}
+	return entries, nil
+}
+
+func entryOf(name string, listed []types.ResourceRecordSet) (entry record.Entry) {
+	for _, found := range listed {
+		if !slices.Contains([]types.RRType{types.RRTypeA, types.RRTypeAaaa, types.RRTypeCname, types.RRTypeTxt}, found.Type) {
+			continue
+		}
+		if found.SetIdentifier != nil || found.AliasTarget != nil {
+			return record.Entry{Err: fmt.Errorf("%s is an alias or has a routing policy, and stays as it is: remove its %s records, "+
+				"or name another one under products", strings.TrimSuffix(name, "."), found.Type)}
+		}
+		entry.Sets = append(entry.Sets, read(name, found))
+	}
+	return entry
+}
+
+func read(name string, found types.ResourceRecordSet) record.Set {
+	set := record.Set{Name: name, Type: record.Type(found.Type), TTL: time.Duration(aws.ToInt64(found.TTL)) * time.Second}
+	for _, r := range found.ResourceRecords {
+		value := aws.ToString(r.Value)
+		switch found.Type {
+		case types.RRTypeCname:
+			value = record.FullName(value)
+		case types.RRTypeTxt:
+			if text, err := strconv.Unquote(value); err == nil {
+				value = text
+			}
+		}
+		set.Values = append(set.Values, value)
+	}
+	slices.Sort(set.Values)
+	return set
+}
+
+// Limit implements record.Zone.
+func (z *zone) Limit() record.Size { return batchLimit }
+
+// Change implements record.Zone. Route 53 deletes only what is exactly as given, and creates only what is not there.
+func (z *zone) Change(ctx context.Context, updates []record.Update) error {
+	var changes []types.Change
+	for _, u := range updates {
+		for _, s := range u.Remove {
+			changes = append(changes, types.Change{Action: types.ChangeActionDelete, ResourceRecordSet: write(s)})
+		}
+		for _, s := range u.Add {
+			changes = append(changes, types.Change{Action: types.ChangeActionCreate, ResourceRecordSet: write(s)})
+		}
+	}
+	err := z.ask(ctx, func() error {
+		_, err := z.client.ChangeResourceRecordSets(ctx, &route53.ChangeResourceRecordSetsInput{HostedZoneId: &z.id,
+			ChangeBatch: &types.ChangeBatch{Changes: changes}})
+		return err
+	})
+	if isRefusal(err) {
+		return record.Refusal{Reason: err}
+	}
+	return err
+}
+
+// isRefusal says whether the error may be about a part of the batch. A policy can deny single names.
+func isRefusal(err error) bool {
+	failed, answered := errors.AsType[smithy.APIError](err)
+	return answered && slices.Contains([]string{"InvalidChangeBatch", "InvalidInput", "AccessDenied"}, failed.ErrorCode())
+}
+
+func write(s record.Set) *types.ResourceRecordSet {
+	out := &types.ResourceRecordSet{Name: &s.Name, Type: types.RRType(s.Type), TTL: aws.Int64(int64(s.TTL / time.Second))}
+	for _, value := range s.Values {
+		if s.Type == record.TXT {
+			value = strconv.Quote(value)
+		}
+		out.ResourceRecords = append(out.ResourceRecords, types.ResourceRecord{Value: &value})
+	}
+	return out
+}
