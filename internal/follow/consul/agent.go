@@ -74,10 +74,10 @@ func (c *Config) agent() (*agent, error) {
 	}}, nil
 }
 
-// read returns all keys below the prefix.
+// read returns all keys that begin with the prefix.
 func (a *agent) read(ctx context.Context, prefix string) (map[string]pair, error) {
 	var pairs []pair
-	status, err := a.call(ctx, http.MethodGet, "/v1/kv/"+(&url.URL{Path: prefix + "/"}).EscapedPath()+"?recurse", nil, &pairs)
+	status, err := a.call(ctx, http.MethodGet, "/v1/kv/"+(&url.URL{Path: prefix}).EscapedPath()+"?recurse", nil, &pairs)
 	if err != nil && status != http.StatusNotFound {
 		return nil, err
 	}

@@ -27,6 +27,10 @@ type store struct {
 	pairs  map[string]pair
 	index  uint64
 	writes int
+	reads  int
+	// written has the first key of each transaction that was done, and denied begins the keys that the token may not write.
+	written []string
+	denied  string
 	// before is called once, with the first transaction.
 	before func()
 }
@@ -56,6 +60,11 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, o := range operations {
+		if s.denied != "" && strings.HasPrefix(o["KV"].Key, s.denied) {
+			w.WriteHeader(http.StatusConflict)
+			fmt.Fprintf(w, `{"Results": null, "Errors": [{"OpIndex": %d, "What": "Permission denied"}]}`, i)
+			return
+		}
 		if o["KV"].Verb == "cas" && s.pairs[o["KV"].Key].ModifyIndex != o["KV"].Index {
 			w.WriteHeader(http.StatusConflict)
 			fmt.Fprintf(w, `{"Results": null, "Errors": [{"OpIndex": %d, "What": "failed to set key %q, index is stale"}]}`, i, o["KV"].Key)
@@ -64,6 +73,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s.index++
 	s.writes++
+	s.written = append(s.written, operations[0]["KV"].Key)
 	for _, o := range operations {
 		kv := o["KV"]
 		s.pairs[kv.Key] = pair{Key: kv.Key, Value: kv.Value, Flags: kv.Flags, ModifyIndex: s.index}
@@ -74,6 +84,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *store) list(w http.ResponseWriter, prefix string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.reads++
 	var found []pair
 	for key, p := range s.pairs {
 		if strings.HasPrefix(key, prefix) {
@@ -161,6 +172,54 @@ func TestOfTwoFollowersTheNewerOneWins(t *testing.T) {
 		require.ErrorContains(t, err, fmt.Sprintf("is from epoch %d", epoch+1))
 		assert.Equal(t, "10.0.0.2:3306", s.has()["mysql/master/shop"])
 	}
+}
+
+// fleet has 200 products in one epoch.
+func fleet(epoch uint64) *publish.Document {
+	d := &publish.Document{Version: epoch, Products: map[string]publish.Product{}}
+	for i := range 200 {
+		d.Products[fmt.Sprintf("p%03d", i)] = publish.Product{Epoch: epoch, Writer: &publish.Server{Host: fmt.Sprint("10.0.0.", epoch), Port: 3306}}
+	}
+	return d
+}
+
+func TestAFleetNeedsFewRequests(t *testing.T) {
+	s, c := begin(t)
+	changes, err := c.Sync(t.Context(), fleet(1), false)
+	require.NoError(t, err)
+	assert.Len(t, changes, 200)
+	assert.Equal(t, [2]int{1, 20}, [2]int{s.reads, s.writes})
+
+	s.reads = 0
+	s.before = func() {
+		_, err := c.Sync(t.Context(), fleet(2), false)
+		assert.NoError(t, err)
+	}
+	changes, err = c.Sync(t.Context(), fleet(2), false)
+	require.NoError(t, err)
+	assert.Empty(t, changes, "another follower was faster")
+	assert.Equal(t, 3, s.reads, "one for each follower, and one after the refusal")
+}
+
+func TestAMovedWriterGoesFirst(t *testing.T) {
+	s, c := begin(t)
+	_, err := c.Sync(t.Context(), &publish.Document{Version: 1, Products: map[string]publish.Product{"p199": fleet(1).Products["p199"]}}, false)
+	require.NoError(t, err)
+	_, err = c.Sync(t.Context(), fleet(2), false)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"mysql/master/p199", "mysql/master/p199", "mysql/master/p000"}, s.written[:3])
+
+	changes, err := c.Move(t.Context(), fleet(3), []string{"p100", "another"})
+	require.NoError(t, err)
+	assert.Equal(t, []string{"mysql/master/p100 is 10.0.0.3:3306, epoch 3"}, changes)
+}
+
+func TestADeniedProductKeepsNoOtherBack(t *testing.T) {
+	s, c := begin(t)
+	s.denied = "mysql/master/p005"
+	changes, err := c.Sync(t.Context(), fleet(1), false)
+	require.ErrorContains(t, err, "product p005: the transaction is refused")
+	assert.Len(t, changes, 199)
 }
 
 func TestWhatIsWrongIsSaid(t *testing.T) {
