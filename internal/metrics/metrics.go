@@ -260,6 +260,13 @@ func (m *collector) count(state *journal.State, set setter) {
 	}
 	for name := range state.Products { // export 0, so that the first one shows as an increase
 		m.skipped[name] += 0
+		for _, kind := range promote.Kinds {
+			key := [2]string{name, string(kind)}
+			m.aborted[key] += 0
+			if kind.Promotes() {
+				m.promotions[key] += 0
+			}
+		}
 	}
 	for name, n := range m.skipped {
 		set(metricSkipped, n, name)
