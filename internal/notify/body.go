@@ -37,11 +37,22 @@ type Notice struct {
 	Lost   *topology.Claim `json:"lost,omitempty"`
 	// Link leads to the control panel.
 	Link string `json:"link,omitempty"`
+
+	// expires is when Alertmanager ends the alert of a trigger by itself.
+	expires time.Time
 }
 
 const (
 	trigger = "trigger"
 	resolve = "resolve"
+)
+
+// The formats.
+const (
+	formatJSON         = "json"
+	formatSlack        = "slack"
+	formatPagerDuty    = "pagerduty"
+	formatAlertmanager = "alertmanager"
 )
 
 // noticeOf is the nth message of an incident, from 0.
@@ -67,14 +78,23 @@ func (n Notice) lines() []string {
 
 // bodies make the body of each format.
 var bodies = map[string]func(Notice, Target) any{
-	"json":         func(n Notice, _ Target) any { return n },
-	"slack":        slack,
-	"pagerduty":    pagerDuty,
-	"alertmanager": alertmanager,
+	formatJSON:         func(n Notice, _ Target) any { return n },
+	formatSlack:        slack,
+	formatPagerDuty:    pagerDuty,
+	formatAlertmanager: alertmanager,
 }
 
-func (t Target) body(n Notice) []byte {
-	body, err := json.Marshal(bodies[t.Format](n, t))
+// body returns the body of a request. Only Alertmanager takes more than one notice, and it takes a list.
+func (t Target) body(n Notice, more ...Notice) []byte {
+	content := bodies[t.Format](n, t)
+	if t.Format == formatAlertmanager {
+		alerts := []any{content}
+		for _, n := range more {
+			alerts = append(alerts, alertmanager(n, t))
+		}
+		content = alerts
+	}
+	body, err := json.Marshal(content)
 	if err != nil {
 		panic(err) // plain data always encodes
 	}
@@ -130,11 +150,11 @@ func pagerDuty(n Notice, t Target) any {
 	return out
 }
 
-// alertLasts is when an alert ends in Alertmanager that nobody resolved. Without an
-// end it would be over after some minutes, unless it was sent again and again.
+// alertLasts is how long the alert of an open incident fires after it was last sent. It is long, because an incident is not over when
+// the watchers lose their leader.
 const alertLasts = 7 * 24 * time.Hour
 
-// alertmanager is for its API v2. The labels identify an alert.
+// alertmanager is an alert of its API v2. The labels identify it.
 func alertmanager(n Notice, _ Target) any {
 	labels := map[string]string{"alertname": "Failoverd" + strings.ToUpper(n.Kind[:1]) + n.Kind[1:], "severity": n.Severity,
 		"planned": strconv.FormatBool(n.Planned), "incident": n.Key}
@@ -143,7 +163,7 @@ func alertmanager(n Notice, _ Target) any {
 	}
 	ends := n.At
 	if n.Action == trigger {
-		ends = n.At.Add(alertLasts)
+		ends = n.expires
 	}
 	alert := map[string]any{
 		"labels":      labels,
@@ -154,5 +174,5 @@ func alertmanager(n Notice, _ Target) any {
 	if n.Link != "" {
 		alert["generatorURL"] = n.Link
 	}
-	return []any{alert}
+	return alert
 }

@@ -27,7 +27,11 @@ func failover() journal.Incident {
 func sent(t *testing.T, format string, i journal.Incident, n int) (out any) {
 	t.Helper()
 	target := Target{Format: format, RoutingKey: "0123456789abcdef0123456789abcdef"}
-	require.NoError(t, json.Unmarshal(target.body(noticeOf(i, n, "https://w1:7480/products/shop")), &out))
+	if n == 0 {
+		i.Ended = nil
+	}
+	notice := newPager(target).notice(i, n, "https://w1:7480/products/shop", noon)
+	require.NoError(t, json.Unmarshal(target.body(notice), &out))
 	return out
 }
 
@@ -90,7 +94,7 @@ func TestAlertmanagerBody(t *testing.T) {
 		"incident": "failoverd-1795348800-7"}, began["labels"])
 	assert.Equal(t, began["labels"], over["labels"], "the labels identify an alert")
 	assert.Equal(t, "2026-11-22T12:00:00Z", began["startsAt"])
-	assert.Equal(t, "2026-11-29T12:00:00Z", began["endsAt"], "it is not sent again")
+	assert.Equal(t, "2026-11-29T12:00:00Z", began["endsAt"], "it outlasts watchers without a leader")
 	assert.Equal(t, "2026-11-22T12:00:01Z", over["endsAt"])
 	assert.Equal(t, "https://w1:7480/products/shop", began["generatorURL"])
 	for name, value := range began["annotations"].(object) {

@@ -163,67 +163,6 @@ func (n *Notifier) note(ctx context.Context, news journal.News) error {
 	return err
 }
 
-// deliver sends one target all that it is to hear of.
-func (n *Notifier) deliver(ctx context.Context, t Target) {
-	q := &queue{name: t.Name}
-	for ctx.Err() == nil {
-		changed := n.Journal.Changed()
-		i, nth, wait := q.next(n.Journal.State().Incidents, time.Now())
-		if i != nil {
-			n.send(ctx, t, q, *i, nth)
-			continue
-		}
-		var later <-chan time.Time
-		if wait > 0 {
-			later = time.After(wait)
-		}
-		select {
-		case <-ctx.Done():
-		case <-changed:
-			retry.Sleep(ctx, pace)
-		case <-later:
-		}
-	}
-}
-
-// send sends one message, and notes in the journal that the target has it, or never will.
-func (n *Notifier) send(ctx context.Context, t Target, q *queue, i journal.Incident, nth int) {
-	now := time.Now()
-	notice := noticeOf(i, nth, n.link(i.Product))
-	fields := []any{"target", t.Name, "key", notice.Key, "action", notice.Action, "subject", notice.Subject}
-	got := nth + 1
-	switch {
-	case q.sent(i.ID, nth):
-	case now.Sub(notice.At) > tooOld:
-		n.Logger.Error("message given up: it is too old", append(fields, "age", now.Sub(notice.At).Round(time.Minute))...)
-		got = 2 // whoever did not hear of the beginning needs no end
-	default:
-		_, err := t.post(ctx, n.client, notice, now)
-		if ctx.Err() != nil {
-			return
-		}
-		if err != nil {
-			n.counts[t.Name].failed.Add(1)
-			var refused *refusal
-			var asked time.Duration
-			if errors.As(err, &refused) {
-				asked = refused.after
-			}
-			q.failed(i.ID, nth, asked, time.Now())
-			n.Logger.Warn("message not delivered, it is sent again", append(fields, "error", err)...)
-			return
-		}
-		n.counts[t.Name].delivered.Add(1)
-		q.delivered(i.ID, nth)
-		n.Logger.Info("message delivered", fields...)
-	}
-	if err := n.note(ctx, journal.News{Got: &journal.Got{ID: i.ID, Target: journal.Target{Name: t.Name, Got: got}}}); err != nil {
-		retry.Sleep(ctx, pauseAtFirst)
-		return
-	}
-	q.forget(i.ID, nth)
-}
-
 func (n *Notifier) link(product string) string {
 	if n.Panel == "" || product == "" {
 		return n.Panel
@@ -250,7 +189,7 @@ func (n *Notifier) Counts(count func(target string, delivered, failed uint64)) {
 func (n *Notifier) Test(ctx context.Context, names []string) []api.Delivery {
 	now := time.Now()
 	notice := Notice{Key: fmt.Sprintf("failoverd-test-%d", now.Unix()), Action: trigger, Kind: "test", Severity: "info", Planned: true,
-		At: now, Began: now, Link: n.Panel,
+		At: now, Began: now, Link: n.Panel, expires: now.Add(firesLong),
 		Subject: "test message of failoverd", Happened: "Somebody ran `failoverd notify test`. Nothing is wrong.",
 		Do: "Close the incident, if your receiver opened one."}
 	out := make([]api.Delivery, len(names))

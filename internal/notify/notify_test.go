@@ -33,6 +33,8 @@ type book struct {
 	index   uint64
 	changed chan struct{}
 	broken  bool // nothing can be noted
+	// network replaces the real one for all of its watchers, if it is set.
+	network http.RoundTripper
 }
 
 func newBook(t *testing.T) *book {
@@ -175,6 +177,9 @@ func leads(t *testing.T, b *book, log io.Writer, targets ...Target) (n *Notifier
 			return api.Status{Watcher: "w1", Leads: true,
 				Products: []api.Product{{Name: "shop", Verdict: topology.Verdict{Rule: "healthy", Action: topology.None}}}}, nil
 		}})
+	if b.network != nil {
+		n.client.Transport = b.network
+	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { n.Run(ctx) })

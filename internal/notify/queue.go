@@ -34,7 +34,7 @@ type tried struct {
 const (
 	pauseAtFirst = time.Second
 	pauseAtMost  = 5 * time.Minute
-	// tooOld is when a message is given up: it would confuse more than help.
+	// tooOld is when the message of an incident that is over is given up: it would confuse more than help.
 	tooOld = 6 * time.Hour
 )
 

@@ -16,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
 )
 
 // Target is a receiver of messages.
@@ -34,6 +36,20 @@ type Target struct {
 
 func (t Target) wants(kind, product string) bool {
 	return slices.Contains(t.News, kind) && (len(t.Products) == 0 || product == "" || slices.Contains(t.Products, product))
+}
+
+// keepsAlerts says whether the receiver makes an alert of a trigger, and ends it at the resolve.
+func (t Target) keepsAlerts() bool {
+	return t.Format == formatPagerDuty || t.Format == formatAlertmanager
+}
+
+// got returns how many of an incident's messages the target has, and whether it is to hear of the incident.
+func (t Target) got(i journal.Incident) (messages int, ours bool) {
+	at := slices.IndexFunc(i.Targets, func(to journal.Target) bool { return to.Name == t.Name })
+	if at < 0 {
+		return 0, false
+	}
+	return i.Targets[at].Got, true
 }
 
 const (
@@ -92,6 +108,8 @@ type refusal struct {
 	status string
 	answer string
 	after  time.Duration // which the receiver asks to wait, 0 when it does not say
+	// final says that the same message would be refused again.
+	final bool
 }
 
 func (r *refusal) Error() string {
@@ -100,7 +118,10 @@ func (r *refusal) Error() string {
 
 // post sends a message and returns what the receiver answered. Neither that nor the error holds the URL or a secret.
 func (t Target) post(ctx context.Context, client *http.Client, n Notice, now time.Time) (answer string, err error) {
-	body := t.body(n)
+	return t.postBody(ctx, client, t.body(n), now)
+}
+
+func (t Target) postBody(ctx context.Context, client *http.Client, body []byte, now time.Time) (answer string, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, t.URL, bytes.NewReader(body))
 	if err != nil {
 		return "", errors.New("its URL cannot be used")
@@ -127,7 +148,8 @@ func (t Target) post(ctx context.Context, client *http.Client, n Notice, now tim
 	}
 	if response.StatusCode/100 != 2 {
 		seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
-		return "", &refusal{response.Status, answer, time.Duration(max(0, seconds)) * time.Second}
+		final := t.Format == formatPagerDuty && response.StatusCode == http.StatusBadRequest // Events API v2, "Response codes"
+		return "", &refusal{response.Status, answer, time.Duration(max(0, seconds)) * time.Second, final}
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%s: %s", response.Status, answer), ": "), nil
 }

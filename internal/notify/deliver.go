@@ -1,0 +1,117 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// deliver sends one target all that it is to hear of.
+func (n *Notifier) deliver(ctx context.Context, t Target) {
+	q, p := &queue{name: t.Name}, newPager(t)
+	for ctx.Err() == nil {
+		changed, now := n.Journal.Changed(), time.Now()
+		a := p.agenda(n.Journal.State().Incidents, now)
+		i, nth, wait := q.next(a.released, now)
+		if i != nil {
+			n.send(ctx, p, q, *i, nth)
+			continue
+		}
+		if len(a.repeats) > 0 {
+			n.repeat(ctx, p, a.repeats, now)
+			continue
+		}
+		var later <-chan time.Time
+		if a.within(wait); a.wait > 0 {
+			later = time.After(a.wait)
+		}
+		select {
+		case <-ctx.Done():
+		case <-changed:
+			retry.Sleep(ctx, pace)
+		case <-later:
+		}
+	}
+}
+
+// send sends one message, and notes in the journal that the target has it, or never will.
+func (n *Notifier) send(ctx context.Context, p *pager, q *queue, i journal.Incident, nth int) {
+	now := time.Now()
+	notice := p.notice(i, nth, n.link(i.Product), now)
+	fields := []any{"target", p.Name, "key", notice.Key, "action", notice.Action, "subject", notice.Subject}
+	const both = 2 // whoever did not hear of the beginning needs no end
+	got := nth + 1
+	switch {
+	case q.sent(i.ID, nth):
+	case p.isTooOld(i, nth, now):
+		n.Logger.Error("message given up: it is too old", append(fields, "age", now.Sub(notice.At).Round(time.Minute))...)
+		got = both
+	default:
+		_, err := p.post(ctx, n.client, notice, now)
+		if ctx.Err() != nil {
+			return
+		}
+		if err == nil {
+			n.counts[p.Name].delivered.Add(1)
+			q.delivered(i.ID, nth)
+			if nth == 0 {
+				p.triggered(i, time.Now())
+			}
+			n.Logger.Info("message delivered", fields...)
+			break
+		}
+		n.counts[p.Name].failed.Add(1)
+		var asked time.Duration
+		refused, answered := errors.AsType[*refusal](err)
+		if answered {
+			asked = refused.after
+		}
+		if !answered || !refused.final {
+			q.failed(i.ID, nth, asked, time.Now())
+			n.Logger.Warn("message not delivered, it is sent again", append(fields, "error", err)...)
+			return
+		}
+		n.Logger.Error("message given up: the receiver will not take it; check the receiver with \"failoverd notify test\"",
+			append(fields, "error", err)...)
+		got = both
+	}
+	if err := n.note(ctx, journal.News{Got: &journal.Got{ID: i.ID, Target: journal.Target{Name: p.Name, Got: got}}}); err != nil {
+		retry.Sleep(ctx, pauseAtFirst)
+		return
+	}
+	q.forget(i.ID, nth)
+}
+
+// isTooOld says whether the nth message of an incident would confuse more than help. That of an open incident never would, and an alert
+// needs its resolve for as long as it may fire.
+func (t Target) isTooOld(i journal.Incident, nth int, now time.Time) bool {
+	switch {
+	case i.Ended == nil:
+		return false
+	case nth == 0:
+		return now.Sub(i.Began.At) > tooOld
+	case t.keepsAlerts():
+		return now.Sub(i.Ended.At) > alertLasts
+	}
+	return now.Sub(i.Ended.At) > tooOld
+}
+
+// repeat sends firing alerts again.
+func (n *Notifier) repeat(ctx context.Context, p *pager, incidents []journal.Incident, now time.Time) {
+	var notices []Notice
+	for _, i := range incidents {
+		notices = append(notices, p.notice(i, 0, n.link(i.Product), now))
+	}
+	_, err := p.postBody(ctx, n.client, p.body(notices[0], notices[1:]...), now)
+	switch {
+	case err == nil:
+		p.repeated(incidents, now)
+	case ctx.Err() == nil:
+		n.counts[p.Name].failed.Add(1)
+		p.notRepeated(incidents, now)
+		n.Logger.Warn("firing alerts not delivered, they are sent again", "target", p.Name, "alerts", len(incidents), "error", err)
+	}
+}
