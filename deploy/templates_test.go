@@ -23,6 +23,13 @@ import (
 // render makes a file of one of the templates, as the follower does.
 func render(t *testing.T, template, writer string, readers ...string) (path string) {
 	t.Helper()
+	path = filepath.Join(t.TempDir(), "out")
+	renderTo(t, path, template, writer, readers...)
+	return path
+}
+
+func renderTo(t *testing.T, path, template, writer string, readers ...string) {
+	t.Helper()
 	key, err := publish.GenerateKey()
 	require.NoError(t, err)
 	shop := publish.Product{Epoch: 7, State: "healthy", Writer: &publish.Server{Host: writer, Port: 3306}}
@@ -34,12 +41,10 @@ func render(t *testing.T, template, writer string, readers ...string) (path stri
 	store := objecttest.NewMemory()
 	_, err = store.Put(t.Context(), publish.HeadKey, head.Bytes, object.Always)
 	require.NoError(t, err)
-	path = filepath.Join(t.TempDir(), "out")
 	require.NoError(t, follow.RunOnce(t.Context(), follow.Config{
 		Store: store, Trust: publish.Trust{key.Public()}, CacheDir: t.TempDir(),
 		Targets: []follow.Target{{Template: "templates/" + template, Path: path}},
 	}, hclog.NewNullLogger()))
-	return path
 }
 
 // program is one of the machine's, or one that is unpacked for the tests. Its name may have a version at its end.
