@@ -30,7 +30,7 @@ TESTS := GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-h
 # documents, sets of GTIDs in a word, and the formats that keep secrets out of whatever prints them.
 FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|MustGTIDSet|GTIDSpan|Options\.(Go)?String)$$
 
-.PHONY: help build demo test test-short test-all lint check clean
+.PHONY: help build demo test test-short test-all test-alertmanager lint check clean
 .PHONY: test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts upgrade mutants sim sim-day faults soak cover
 .PHONY: test-haproxy bench-sinks
 .PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-proxy bench-clients screenshots release check-package
@@ -92,6 +92,9 @@ test-haproxy: ## switchovers of real servers under clients of a real HAProxy
 
 test-limits: ## YAML files at and past the limits, through every command that reads one, under a cap of 256 MB
 	$(GO) test ./cmd/failoverd -count=1 -v -run 'Oversized|LargestInventory' -all-limits
+
+test-alertmanager: ## notifications through a real Alertmanager with default settings, also across its restart (11 minutes)
+	$(GO) test ./internal/notify -count=1 -timeout 20m -parallel 8 -v -run RealAlertmanager -alertmanager
 
 test-hosts: ## four Debian hosts under systemd, from getting started to power loss (needs root); ONLY=expression
 	$(GO) test ./testenv/hosts -run '^TestScenarios$$' -count=1 -timeout 3h -v -hosts -only '$(value ONLY)'

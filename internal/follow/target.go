@@ -250,6 +250,9 @@ func (f file) stage() (*renameio.PendingFile, error) {
 		// A change of owner may clear mode bits.
 		err = errors.Join(staged.Chown(f.uid, f.gid), staged.Chmod(f.mode))
 	}
+	if err == nil {
+		err = dateAfter(staged.Name(), f.path)
+	}
 	if err != nil {
 		return nil, errors.Join(err, staged.Cleanup())
 	}

@@ -26,7 +26,7 @@ type Target struct {
 	Kind, Path string
 }
 
-// TargetKinds lists the kinds of a Target. The other templates are for programs that need a reload.
+// TargetKinds lists the kinds of a Target. The other templates are for proxies, which need more setup.
 var TargetKinds = []string{"php", "env", "django.py", "database.yml"}
 
 // ParseTarget reads a target as the command line has it, KIND=PATH.
@@ -80,6 +80,10 @@ func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 	}
 	for _, target := range h.Targets {
 		h.outcome = append(h.outcome, fmt.Sprintf("%s names the master of %s, once it is in mode auto.", target.Path, h.product))
+		if target.Kind != "php" {
+			h.outcome = append(h.outcome, fmt.Sprintf("A running program does not read %s again: add a reload to its target in %s.",
+				target.Path, configuration.path))
+		}
 	}
 	return nil
 }
