@@ -178,7 +178,7 @@ func TestOfTwoFollowersTheNewerOneWins(t *testing.T) {
 func fleet(epoch uint64) *publish.Document {
 	d := &publish.Document{Version: epoch, Products: map[string]publish.Product{}}
 	for i := range 200 {
-		d.Products[fmt.Sprintf("p%03d", i)] = publish.Product{Epoch: epoch, Writer: &publish.Server{Host: fmt.Sprint("10.0.0.", epoch), Port: 3306}}
+		d.Products[fmt.Sprintf("p%03d", i)] = document(epoch, epoch, fmt.Sprint("10.0.0.", epoch)).Products["shop"]
 	}
 	return d
 }
@@ -203,7 +203,8 @@ func TestAFleetNeedsFewRequests(t *testing.T) {
 
 func TestAMovedWriterGoesFirst(t *testing.T) {
 	s, c := begin(t)
-	_, err := c.Sync(t.Context(), &publish.Document{Version: 1, Products: map[string]publish.Product{"p199": fleet(1).Products["p199"]}}, false)
+	last := map[string]publish.Product{"p199": fleet(1).Products["p199"]}
+	_, err := c.Sync(t.Context(), &publish.Document{Version: 1, Products: last}, false)
 	require.NoError(t, err)
 	_, err = c.Sync(t.Context(), fleet(2), false)
 	require.NoError(t, err)
