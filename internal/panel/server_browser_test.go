@@ -14,7 +14,7 @@ func TestAServersPageInABrowser(t *testing.T) {
 	w.recordHour()
 	b := openSite(t, w)
 	b.Click(`.tile a[href="/products/shop/servers/db3"]`)
-	b.Sees("highest 55 s")
+	b.Sees("highest 45 s")
 	b.Sees("Running for 214 s")
 	b.Holds(`document.title.startsWith('shop db3')`)
 	b.Holds(`[...document.querySelectorAll('.graph .line')].filter(line => line.getBoundingClientRect().height > 20).length === 2`)

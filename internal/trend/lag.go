@@ -36,13 +36,15 @@ func (l *commitLog) add(master probe, view topology.View) {
 	if len(marks) == 0 || !marks[len(marks)-1].executed.Contains(master.Executed) {
 		marks = append(marks, mark{master.at, master.Executed})
 	}
-	if len(marks) > maxMarks {
-		var needed []int
-		for _, s := range view.Sightings {
-			if s.Facts != nil {
-				needed = append(needed, marks.firstMissing(s.Facts.Executed))
-			}
+	var needed []int
+	for _, s := range view.Sightings {
+		if s.Facts != nil {
+			needed = append(needed, marks.firstMissing(s.Facts.Executed))
 		}
+	}
+	if everywhere := slices.Min(needed); everywhere > 1 { // of those that all servers have, the newest is enough
+		marks = slices.Delete(marks, 0, everywhere-1)
+	} else if len(marks) > maxMarks {
 		i := marks.leastUseful(needed)
 		marks = slices.Delete(marks, i, i+1)
 	}
