@@ -33,6 +33,7 @@ FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requiremen
 .PHONY: help build demo test test-short test-all test-alertmanager lint check clean
 .PHONY: test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts upgrade mutants sim sim-day faults soak cover
 .PHONY: test-haproxy bench-sinks
+.PHONY: test-server-page
 .PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-proxy bench-clients screenshots release check-package
 .PHONY: test-limits
 
@@ -83,6 +84,10 @@ test-undo: ## restores of single tables, a database and a staging server, each w
 
 test-waits: ## every command against a frozen watcher, store or server, with the real limits
 	$(GO) test ./cmd/failoverd -count=1 -v -run FrozenPeerWithoutEnd -real-limits
+
+test-server-page: ## the panel's page of a server on a real deployment; its pictures go into bin
+	@mkdir -p bin
+	$(GO) test ./testenv/e2e/operator -count=1 -run ServersPageOnRealServers -server-page $(CURDIR)/bin
 
 test-rolling: ## a rolling restart of real servers under writes, with a stop, a resume and a change of leader
 	$(GO) test ./testenv/e2e/upgrade -count=1 -run RollingRestart -rolling

@@ -105,6 +105,9 @@ func chainOf(p api.Product, zones []string) chainView {
 		row := serverRow{Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
 			State: stateOf(s), Acks: s.Acker, Lag: s.Lag}
 		row.Promote = s.Promote
+		if s.Lag != nil && *s.Lag == 0 { // the seconds say it
+			row.Lag = nil
+		}
 		if s.Seat != topology.Master {
 			row.Behind = p.LagText(s)
 		}
