@@ -32,7 +32,7 @@ func (c *cli) checkAsUnit(cmd *cobra.Command, name, config string) (checked bool
 		fmt.Fprintf(c.err, "failoverd: this is checked with your rights, not with those of the unit %s: %v\n", name, err)
 		return false, nil
 	}
-	switch code, err := service.Try(cmd.Context(), givenFlags(cmd), c.out, c.err); {
+	switch code, err := service.Try(cmd.Context(), givenFlags(cmd), unfiltered(c.out), unfiltered(c.err)); {
 	case err != nil:
 		return true, err
 	case code >= firstSetupFailure:

@@ -63,9 +63,9 @@ func (p *logPrinter) lines(t search.Transaction) string {
 			style = console.Bad
 		}
 		kind := p.paint(style, fmt.Sprintf("%-8s", c.Kind))
-		lines = append(lines, strings.TrimRight(fmt.Sprintf(layout, when, gtid, kind, rows, printable(c.Name())), " "))
+		lines = append(lines, strings.TrimRight(fmt.Sprintf(layout, when, gtid, kind, rows, visible(c.Name())), " "))
 		if c.Statement != "" && (i == len(t.Changes)-1 || t.Changes[i+1].Statement != c.Statement) {
-			lines = append(lines, "    "+console.Cut(printable(c.Statement), 2*pageWidth))
+			lines = append(lines, "    "+console.Cut(visible(c.Statement), 2*pageWidth))
 		}
 		when, gtid = "", ""
 	}
@@ -130,7 +130,7 @@ func (p *logPrinter) sayFindings(found logFindings, l logFlags) {
 		p.sayf("", "The stored log of timeline %d begins at %s and ends at %s.", found.Timeline, at(found.Begins), at(found.Ends))
 	}
 	for _, g := range found.Gaps {
-		p.say(p.paint(console.Warn, "gap")+": ", printable(g))
+		p.say(p.paint(console.Warn, "gap")+": ", visible(g))
 	}
 	if found.LeftOut != "" {
 		p.sayf(p.paint(console.Warn, "left out")+": ", "%s did not survive a promotion", found.LeftOut)
@@ -164,7 +164,7 @@ func changesText(changes []search.Change) string {
 		} else if c.Table == "" {
 			text += "database "
 		}
-		parts = append(parts, text+printable(c.Name()))
+		parts = append(parts, text+visible(c.Name()))
 	}
 	if len(changes) > most {
 		parts = append(parts, fmt.Sprintf("and %d more", len(changes)-most))

@@ -79,7 +79,7 @@ func TestADroppedDatabaseIsUndoneAsFarAsItWasAskedFor(t *testing.T) {
 func TestAPrintedWordIsReadBackByTheShell(t *testing.T) {
 	for _, text := range []string{"shop.orders", "it's $HOME `x`", "a\x1b[2J\u009b\u202e\\'\nb", "größe"} {
 		word := commandWord(text)
-		assert.Equal(t, word, printable(word))
+		assert.Equal(t, word, visible(word))
 		var out bytes.Buffer
 		cmd := exec.CommandContext(t.Context(), "bash", "-c", "printf %s "+word)
 		cmd.Stdout = &out

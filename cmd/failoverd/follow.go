@@ -55,7 +55,7 @@ reload fails. When all sources are away the last good config stays in force.`,
 			if err := openFollowed(cmd.Context(), &cfg); err != nil {
 				return usageError(err)
 			}
-			cfg.Noop, cfg.Out = noop, c.out
+			cfg.Noop, cfg.Out = noop, unfiltered(c.out)
 			cfg.MustWrite = systemd.InTrial()
 			logger := hclog.New(&hclog.LoggerOptions{Name: "failoverd", Level: logLevel, JSONFormat: asJSONLog, Output: c.err,
 				TimeFormat: "2006-01-02T15:04:05.000Z07:00", TimeFn: func() time.Time { return time.Now().UTC() }})

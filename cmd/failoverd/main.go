@@ -38,10 +38,11 @@ type streams struct {
 
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, s streams, args []string) int {
+	s = s.filtered()
 	root := newRootCommand(&cli{streams: s})
 	root.SetArgs(args)
 	root.SetIn(s.in)
-	root.SetOut(s.out)
+	root.SetOut(unfiltered(s.out)) // help, scripts and keys
 	root.SetErr(s.err)
 	cmd, err := root.ExecuteContextC(ctx)
 	if unknown := unknownCommand(cmd, cmd.Flags().Args()); unknown != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
 // format is the value of -o.
@@ -105,7 +106,12 @@ func (t *table) head(words ...string) {
 	t.rows = append(t.rows, row)
 }
 
-func (t *table) row(cells ...cell) { t.rows = append(t.rows, cells) }
+func (t *table) row(cells ...cell) {
+	for i := range cells {
+		cells[i].text = printable.Line(cells[i].text)
+	}
+	t.rows = append(t.rows, cells)
+}
 
 // printTable writes the table; what would not fit the page is cut at the longest column.
 func (c *cli) printTable(t table) {

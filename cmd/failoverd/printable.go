@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// printable returns a user's text with an escape for each character that a terminal would obey or hide.
-func printable(text string) string {
+// visible returns a user's text with an escape for each character that a terminal would obey or hide.
+func visible(text string) string {
 	return escapeHidden(text, func(r rune) string { return strings.Trim(strconv.QuoteRuneToASCII(r), "'") })
 }
 
@@ -32,7 +32,7 @@ func commandWord(text string) string {
 	switch {
 	case bareWord.MatchString(text):
 		return text
-	case printable(text) == text:
+	case visible(text) == text:
 		return quoted(text)
 	}
 	return "$'" + escapeHidden(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(text), func(r rune) (escape string) {

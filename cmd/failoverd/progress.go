@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
 // progressLine is one line on a terminal that is written over and over; elsewhere it
@@ -47,9 +48,9 @@ func (p *progressLine) show(text string) {
 		}
 		return
 	}
-	text = console.Cut(text, pageWidth-1)
+	text = console.Cut(printable.Line(text), pageWidth-1)
 	width := utf8.RuneCountInString(text)
-	fmt.Fprint(p.out, "\r"+text+strings.Repeat(" ", max(0, p.width-width)))
+	fmt.Fprint(unfiltered(p.out), "\r"+text+strings.Repeat(" ", max(0, p.width-width)))
 	p.width, p.said = width, text
 }
 
@@ -58,7 +59,7 @@ func (p *progressLine) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.terminal && p.width > 0 {
-		fmt.Fprint(p.out, "\r"+strings.Repeat(" ", p.width)+"\r")
+		fmt.Fprint(unfiltered(p.out), "\r"+strings.Repeat(" ", p.width)+"\r")
 	}
 	p.width = 0
 }

@@ -16,8 +16,9 @@ import (
 // cli is what all commands share.
 type cli struct {
 	streams
-	connection connection
-	lines      *bufio.Reader // of in, once something was asked
+	connection  connection
+	forPrograms bool          // the output is JSON or YAML
+	lines       *bufio.Reader // of in, once something was asked
 }
 
 func newRootCommand(c *cli) *cobra.Command {
@@ -41,9 +42,10 @@ else from ~/.config/failoverd/client.yaml or /etc/failoverd/client.yaml.
 Durations are written as 90s, 15m, 2h, 30d or 1d12h.
 
 ` + exitHelp,
-		SilenceErrors: true,
-		SilenceUsage:  true,
-		Args:          cobra.NoArgs,
+		PersistentPreRunE: c.readTextFlags,
+		SilenceErrors:     true,
+		SilenceUsage:      true,
+		Args:              cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if showVersion {
 				return c.printVersion(asTable)
@@ -97,7 +99,7 @@ func (c *cli) client() (*api.Client, error) {
 	if err != nil {
 		return nil, usageError(err)
 	}
-	client.Actor, client.Via = c.actor(), api.ViaCLI
+	client.Actor, client.Via, client.Printable = c.actor(), api.ViaCLI, !c.forPrograms
 	client.FrozenAfter, client.SeeksLeader = c.limit(frozenAfter), true
 	var once sync.Once
 	client.OnLeaderless = func(watcher string) {

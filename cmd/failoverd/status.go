@@ -61,7 +61,7 @@ func (c *cli) watchStatus(ctx context.Context, client *api.Client, wanted api.Fi
 	client.RetryFor = 0
 	for {
 		if c.outTerminal && output == asTable {
-			fmt.Fprint(c.out, "\x1b[H\x1b[2J")
+			fmt.Fprint(unfiltered(c.out), "\x1b[H\x1b[2J")
 		}
 		if output == asTable {
 			c.println(at(c.now()))

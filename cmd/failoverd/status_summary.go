@@ -41,7 +41,7 @@ func (c *cli) printAnswers(lines []summary.Line) {
 			label = line.Question + ":"
 		}
 		text, width := c.paint(console.Bold, label)+strings.Repeat(" ", column-1-len(label)), column-1
-		for i, word := range unbroken.FindAllString(printable(line.Answer), -1) {
+		for i, word := range unbroken.FindAllString(visible(line.Answer), -1) {
 			length := 1 + utf8.RuneCountInString(word)
 			if i > 0 && width+length > pageWidth {
 				c.println(text)

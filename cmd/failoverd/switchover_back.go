@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/promote"
 )
@@ -86,7 +87,7 @@ func (c *cli) switchoverAndBack(cmd *cobra.Command, product string, o order) err
 
 // switchTo makes the server the master, and returns for how long no server took writes.
 func (r *roundTrip) switchTo(ctx context.Context, to string, epoch uint64) (time.Duration, error) {
-	accepted, err := r.client.Switchover(ctx, r.product, api.SwitchoverRequest{To: to, Reason: "rehearsal: " + r.reason, Epoch: epoch})
+	accepted, err := r.client.Switchover(ctx, r.product, api.SwitchoverRequest{To: to, Reason: r.fullReason(), Epoch: epoch})
 	if err != nil {
 		return 0, err
 	}
@@ -147,7 +148,7 @@ func (r *roundTrip) makeCandidate(ctx context.Context, name string) error {
 	if p.IsCandidate(name) {
 		return nil
 	}
-	accepted, err := r.client.Raise(ctx, r.product, api.RaiseRequest{Server: name, Reason: "rehearsal: " + r.reason, Epoch: p.Epoch})
+	accepted, err := r.client.Raise(ctx, r.product, api.RaiseRequest{Server: name, Reason: r.fullReason(), Epoch: p.Epoch})
 	if err != nil {
 		return err
 	}
@@ -166,3 +167,6 @@ func (r *roundTrip) stuck(ctx context.Context, from, to string, err error) error
 	return &exitError{code: exitUnknown, cause: err, reasons: why.reasons, hint: fmt.Sprintf("\"%s\" goes back", command),
 		message: fmt.Sprintf("stopped after the first switchover: %s is the master of %s. The way back failed: %s", to, r.product, why.message)}
 }
+
+// fullReason is the reason for the history, within the limit that the watchers have for it.
+func (r *roundTrip) fullReason() string { return printable.Reason("rehearsal: " + r.reason) }

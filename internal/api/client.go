@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/endpoints"
+	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
 // Client calls the watchers' API. It is safe for concurrent use. A failed call returns the watcher's *Error, or ErrUnreachable if no
@@ -29,6 +30,8 @@ type Client struct {
 
 	// Actor is the caller's name when there is no client certificate.
 	Actor string
+	// Printable makes the texts of replies fit for a terminal: each is one line of limited length, without control characters.
+	Printable bool
 	// Via is ViaCLI for the command line, empty for any other program.
 	Via string
 	// RetryFor is how long to retry while no watcher answers or there is no leader. An election takes a second or two. Default
@@ -238,6 +241,7 @@ func transportError(address string, mayHaveChanged bool, err error) error {
 func ReadError(response *http.Response, body []byte) error {
 	e := &Error{}
 	if err := json.Unmarshal(body, e); err == nil && e.Code != "" {
+		printable.Rewrite(e, func(_, text string) string { return printableSentence(text) })
 		return e
 	}
 	text := strings.TrimSpace(string(body))
@@ -292,7 +296,7 @@ func (c *Client) setCallerHeaders(r *http.Request) {
 	issuer, _ := r.Context().Value(issuerKey{}).(string)
 	for name, value := range map[string]string{ActorHeader: actor, ViaHeader: via, IssuerHeader: issuer} {
 		if value != "" {
-			r.Header.Set(name, value)
+			r.Header.Set(name, printable.Name(value))
 		}
 	}
 }

@@ -67,7 +67,10 @@ func (c *Client) eventsAt(ctx context.Context, address string, heard func(Event)
 		body, _ := bufio.NewReader(response.Body).ReadBytes('\n')
 		return true, ReadError(response, body)
 	}
-	return true, readEvents(response, func() { alive(2 * EventsKeepAlive) }, heard)
+	return true, readEvents(response, func() { alive(2 * EventsKeepAlive) }, func(e Event) error {
+		c.makePrintable(&e)
+		return heard(e)
+	})
 }
 
 // readEvents decodes server-sent events and calls heard for each, until heard fails. It calls alive before it waits for a line.

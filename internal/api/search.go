@@ -28,6 +28,7 @@ type search struct {
 
 // do sends the request and decodes the response. While no watcher answers or leads, it retries for up to RetryFor.
 func (c *Client) do(ctx context.Context, e exchange) error {
+	defer c.makePrintable(e.out)
 	s, giveUp := &search{Client: c, exchange: e}, time.Now().Add(c.RetryFor)
 	for {
 		err := s.round(ctx)

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
 // ConfigError is an error caused by a wrong value in a configuration file or a flag. Commands exit with "wrong usage" for it.
@@ -25,6 +26,6 @@ func NewLogger(cfg config.Log, out io.Writer) (hclog.Logger, error) {
 	if cfg.Level != "" && level == hclog.NoLevel {
 		return nil, &ConfigError{fmt.Errorf("log.level %q is not debug, info, warn or error", cfg.Level)}
 	}
-	return hclog.New(&hclog.LoggerOptions{Name: "failoverd", Level: level, JSONFormat: cfg.JSON, Output: out,
+	return hclog.New(&hclog.LoggerOptions{Name: "failoverd", Level: level, JSONFormat: cfg.JSON, Output: &printable.Writer{To: out},
 		TimeFormat: "2006-01-02T15:04:05.000Z07:00", TimeFn: func() time.Time { return time.Now().UTC() }}), nil
 }

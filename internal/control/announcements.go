@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/follow/wire"
+	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
 // PollAnnouncements answers the long poll of a follower that can hold connections. A certificate that is bound to products hears only
@@ -21,7 +22,7 @@ func (s *Service) PollAnnouncements(ctx context.Context, by Caller, ask wire.Ann
 		return wire.AnnouncementsReply{}, api.BadRequestf("id is missing")
 	}
 	wants := func(product string) bool { return follows(ask.Products, product) && by.Identity.Covers(product) }
-	return s.Announcements.poll(ctx, FollowerID{Name: by.Identity.Name, Host: by.From, ID: truncate(ask.ID)}, wants, ask), nil
+	return s.Announcements.poll(ctx, FollowerID{Name: by.Identity.Name, Host: by.From, ID: printable.Reason(ask.ID)}, wants, ask), nil
 }
 
 // Announcements tells followers of a switchover before the master becomes read-only, so that they hold new connections and let running
@@ -131,7 +132,7 @@ func (a *Announcements) poll(ctx context.Context, who FollowerID, wants func(str
 		l = &listener{}
 		a.listeners[who] = l
 	}
-	l.name, l.wants = cmp.Or(truncate(ask.Machine), who.Host), wants
+	l.name, l.wants = cmp.Or(printable.Reason(ask.Machine), who.Host), wants
 	l.polls++
 	for _, made := range a.latest {
 		if _, awaited := made.awaited[who]; awaited && slices.Contains(ask.Ready, made.Number) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -100,7 +101,7 @@ func (s *Service) RecordBackupEvent(ctx context.Context, by Caller, product stri
 		return api.BadRequestf("outcome is missing")
 	}
 	return s.commit(ctx, by, journal.Command{Copies: &journal.Copies{Product: product, Server: e.Server, What: e.What,
-		Outcome: truncate(e.Outcome), Why: truncate(e.Why), Ms: e.Ms}})
+		Outcome: printable.Reason(e.Outcome), Why: printable.Reason(e.Why), Ms: e.Ms}})
 }
 
 // dumpServiceStarts is how long a dump service that was started a moment ago may take to report.
@@ -137,13 +138,4 @@ func (s *Service) RequestSnapshot(ctx context.Context, product string) (api.Snap
 		reply.Waiting = instructionsFor(*p, server, 0).Wait
 	}
 	return reply, nil
-}
-
-// truncate cuts a text to 1,000 bytes, so that a client cannot bloat the journal.
-func truncate(text string) string {
-	const most = 1000
-	if len(text) <= most {
-		return text
-	}
-	return strings.ToValidUTF8(text[:most], "") + "…"
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -97,7 +98,7 @@ func hostOf(ask api.EnrollRequest) (journal.Host, map[string]crypto.PublicKey, e
 	}
 	host := journal.Host{Name: ask.Name, Address: ask.Address, Zone: ask.Zone, Roles: roles, Keys: map[string]string{}}
 	if err := topology.CheckHost(host.Name, host.Address, host.Zone); err != nil {
-		return host, nil, api.BadRequestf("%s", truncate(err.Error()))
+		return host, nil, api.BadRequestf("%s", printable.Reason(err.Error()))
 	}
 	if ask.Product != "" && !topology.IsName(ask.Product) {
 		return host, nil, api.BadRequestf("product: this is not a name")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/follow/wire"
+	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
 // behindAfter is how long a web server may take to load a new config before it counts as behind.
@@ -110,13 +111,13 @@ func (w *WebServers) Report(who FollowerID, report wire.Report, now time.Time) e
 	if report.ID == "" {
 		return api.BadRequestf("id is missing")
 	}
-	report.Machine, report.Refused = truncate(report.Machine), truncate(report.Refused)
+	report.Machine, report.Refused = printable.Reason(report.Machine), printable.Reason(report.Refused)
 	report.Products = truncateAll(report.Products) // all of them: without one, a change of it would not count
 	report.Targets = truncateAll(report.Targets[:min(len(report.Targets), maxReportedTargets)])
 	if report.Reload != nil {
-		report.Reload.Target, report.Reload.Error = truncate(report.Reload.Target), truncate(report.Reload.Error)
+		report.Reload.Target, report.Reload.Error = printable.Reason(report.Reload.Target), printable.Reason(report.Reload.Error)
 	}
-	who.ID = truncate(who.ID)
+	who.ID = printable.Reason(who.ID)
 	w.record(who, report, now)
 	return nil
 }
@@ -163,7 +164,7 @@ func dropCurrentEpochs(f api.Followers, newest map[string]uint64) {
 func truncateAll(names []string) []string {
 	names = slices.Clone(names)
 	for i, name := range names {
-		names[i] = truncate(name)
+		names[i] = printable.Reason(name)
 	}
 	return names
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -142,7 +143,7 @@ func (g *Guards) poll(ctx context.Context, addr string, semiSync bool, ask api.G
 	switch request := guard.pending; {
 	case request == nil:
 	case ask.Failed != "" && request.sent:
-		request.failed = truncate(ask.Failed)
+		request.failed = printable.Reason(ask.Failed)
 		guard.setPending(nil)
 	case ask.Ended && request.confirmed:
 		request.killed = true

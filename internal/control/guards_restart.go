@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -36,7 +37,7 @@ func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.Resta
 	if p == nil {
 		return api.RestartOrder{}, api.Errorf(api.Refused, "no product has a server with the UUID %q", report.UUID)
 	}
-	s.Guards.noteReport(server, truncate(report.Unable))
+	s.Guards.noteReport(server, printable.Reason(report.Unable))
 	r, product := p.Rolling, p.Chain.Product
 	reply := api.RestartOrder{Soon: r != nil && r.State == promote.RollingRunning}
 	order := r.OrderFor(p.Chain, server.Name)
@@ -46,7 +47,7 @@ func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.Resta
 		return reply, nil
 	case report.Last == order:
 		next = r.At(promote.RestartPending).Stop(fmt.Sprintf("the guard of %s could not restart mysqld: %s", server.Name,
-			truncate(report.Failed)))
+			printable.Reason(report.Failed)))
 	case report.Confirm != order:
 		reply.Order = order
 		return reply, nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -43,7 +44,7 @@ func (s *Service) HandOver(ctx context.Context, by Caller, ask api.HandOverReque
 	}
 	reply.Why = refusal.Error()
 	return reply, s.commit(ctx, by, journal.Command{Skipped: &journal.Skipped{Product: h.product, Action: journal.HandOver,
-		Rule: topology.RuleOperator, Why: h.server + " is being stopped", Because: truncate(reply.Why)}})
+		Rule: topology.RuleOperator, Why: h.server + " is being stopped", Because: printable.Reason(reply.Why)}})
 }
 
 // handOver is one call of Service.HandOver.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
 // unconfirmedVersion is a config version that was sent to a web server, whose polls do not yet show that it uses that version.
@@ -32,7 +33,7 @@ func (w *WebServers) RecordPoll(who FollowerID, products []string, has uint64, n
 	if newest == 0 {
 		return
 	}
-	who.ID = truncate(who.ID)
+	who.ID = printable.Reason(who.ID)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.noteNewVersion(now)

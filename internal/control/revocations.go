@@ -5,9 +5,9 @@ import (
 	"encoding/hex"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 )
@@ -52,7 +52,7 @@ func (s *Service) Revoke(ctx context.Context, by Caller, ask api.RevokeRequest, 
 	}
 	state := s.watcher.State()
 	known := knownCredentials(state, seen)
-	r := journal.Revocation{Role: ask.Role, Name: ask.Name, Product: ask.Product, Reason: truncate(ask.Reason)}
+	r := journal.Revocation{Role: ask.Role, Name: ask.Name, Product: ask.Product, Reason: printable.Reason(ask.Reason)}
 	if ask.Key != "" {
 		r.Keys = []string{strings.ToLower(ask.Key)}
 	} else {
@@ -86,13 +86,13 @@ func checkRevokeRequest(ask api.RevokeRequest) error {
 	case !slices.Contains(pki.Roles, ask.Role):
 		return api.BadRequestf("role %q is not one of %s", ask.Role, strings.Join(pki.Roles, ", "))
 	case !isName(ask.Name):
-		return api.BadRequestf("name: %q is not the name of a certificate", truncate(ask.Name))
+		return api.BadRequestf("name: %q is not the name of a certificate", printable.Reason(ask.Name))
 	case ask.Product != "" && !isName(ask.Product):
-		return api.BadRequestf("product: %q is not the name of a product", truncate(ask.Product))
-	case strings.ContainsFunc(ask.Reason, unicode.IsControl):
+		return api.BadRequestf("product: %q is not the name of a product", printable.Reason(ask.Product))
+	case printable.Line(ask.Reason) != ask.Reason:
 		return api.BadRequestf("reason: it must be one line of text")
 	case ask.Key != "" && (err != nil || len(key) != 32):
-		return api.BadRequestf("key: %q is not the ID of a key, which has 64 hexadecimal digits", truncate(ask.Key))
+		return api.BadRequestf("key: %q is not the ID of a key, which has 64 hexadecimal digits", printable.Reason(ask.Key))
 	case ask.Key != "" && ask.Product != "":
 		return api.BadRequestf("a key is revoked for all products: give the key or the product")
 	}
@@ -100,9 +100,7 @@ func checkRevokeRequest(ask api.RevokeRequest) error {
 }
 
 // isName reports whether a text can stand for somebody in one line of the history.
-func isName(text string) bool {
-	return strings.TrimSpace(text) != "" && len(text) <= 255 && !strings.ContainsFunc(text, unicode.IsControl)
-}
+func isName(text string) bool { return printable.CheckName(text) == nil }
 
 // knownCredentials returns the certificates that were seen, and those that issued a session or a link.
 func knownCredentials(state *journal.State, seen []pki.Identity) []journal.Credential {
@@ -164,6 +162,7 @@ func (s *Service) RecordRefusal(ctx context.Context, refusal journal.Refusal) er
 	if !slices.ContainsFunc(s.watcher.State().Revocations, due) {
 		return nil
 	}
-	refusal.Watcher, refusal.From, refusal.Request = truncate(refusal.Watcher), truncate(refusal.From), truncate(refusal.Request)
+	refusal.Watcher, refusal.From = printable.Name(refusal.Watcher), printable.Name(refusal.From)
+	refusal.Request = printable.Reason(refusal.Request)
 	return s.commit(ctx, Caller{Actor: refusal.Watcher}, journal.Command{Refusal: &refusal})
 }

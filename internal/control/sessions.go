@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 )
@@ -54,7 +55,7 @@ func Grant(by Caller, ask api.LinkRequest, products []string) (session journal.S
 	case err != nil || lasts <= 0 || lasts > maxSessionLength:
 		return session, 0, api.BadRequestf("for: %q is not a duration such as 8h, of at most %d days", ask.For, maxSessionLength/(24*time.Hour))
 	case ask.Name != "" && !isName(session.Name):
-		return session, 0, api.BadRequestf("name: %q is not a name of one line and at most 255 bytes", truncate(ask.Name))
+		return session, 0, api.BadRequestf("name: %q is not a name of one line and at most 255 bytes", printable.Reason(ask.Name))
 	case !slices.Contains(journal.Roles, session.Role):
 		return session, 0, api.BadRequestf("role %q is not viewer, operator or admin", session.Role)
 	case !most.Includes(session.Role):

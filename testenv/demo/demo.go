@@ -18,6 +18,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel"
 	"github.com/failoverd/failoverd/internal/panel/login"
@@ -60,7 +61,9 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	start := time.Now()
-	say := func(text string) { fmt.Fprintf(os.Stderr, "%5.1fs  %s\n", time.Since(start).Seconds(), text) }
+	say := func(text string) {
+		fmt.Fprintf(os.Stderr, "%5.1fs  %s\n", time.Since(start).Seconds(), printable.Line(text))
+	}
 	s, err := stage.New(ctx, stage.Options{Binary: binary, Dir: o.Dir, Rewind: o.Guards, Progress: say,
 		Policy: []string{"holdDown: 10s"}, // an audience freezes a second master sooner than an operator would
 		Chain:  testenv.Options{Network: testenv.Network(o.Network), Relaxed: o.Relaxed, Dir: chainDir(o.Dir), Config: testenv.RecordSessions}})

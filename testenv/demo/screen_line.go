@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
 // line is one line of the demo's screen, in pieces of one style each.
@@ -15,7 +16,7 @@ type piece struct {
 	text  string
 }
 
-func (l *line) add(s console.Style, text string) { *l = append(*l, piece{s, text}) }
+func (l *line) add(s console.Style, text string) { *l = append(*l, piece{s, printable.Line(text)}) }
 
 // tab goes to a column, and at least one space on unless that is the first.
 func (l *line) tab(column int) {

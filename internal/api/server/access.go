@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
@@ -84,7 +85,7 @@ func (h *handler) forbid(w http.ResponseWriter, r *http.Request, why, help strin
 // actor returns the caller's name for the history. It is the certificate's name, or api.ActorHeader for panel users and without TLS.
 func actor(r *http.Request) string {
 	if r.TLS != nil && !isFromPanel(r) {
-		return pki.Subject(r.TLS)
+		return printable.Name(pki.Subject(r.TLS))
 	}
 	return cmp.Or(nameIn(r, api.ActorHeader), "local")
 }
@@ -97,19 +98,8 @@ func issuer(r *http.Request) string {
 	return nameIn(r, api.IssuerHeader)
 }
 
-// nameIn returns the name in a header, without control characters and cut to 128 bytes.
-func nameIn(r *http.Request, header string) string {
-	name := strings.Map(func(c rune) rune {
-		if c < ' ' || c == 0x7f {
-			return -1
-		}
-		return c
-	}, r.Header.Get(header))
-	if len(name) > 128 {
-		name = strings.ToValidUTF8(name[:128], "")
-	}
-	return name
-}
+// nameIn returns the name in a header, as one line of limited length.
+func nameIn(r *http.Request, header string) string { return printable.Name(r.Header.Get(header)) }
 
 // via returns the tool that sent the request: the CLI, the panel or another API client.
 func via(r *http.Request) string {

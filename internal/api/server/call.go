@@ -62,7 +62,7 @@ func (c *call) decodeUpTo(out any, atMost int64) error {
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
 		return api.BadRequestf("the body has data after the JSON value")
 	}
-	return nil
+	return limitTexts(out)
 }
 
 // parameters returns the query parameters. It returns an error if one of them is not in names.

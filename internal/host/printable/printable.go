@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -67,43 +68,34 @@ func Cut(text string, most int) string {
 
 // Line returns a text with a space for each line break and tab, and an escape such as \x1b for any other control character.
 func Line(text string) string {
-	return replace(text, func(r rune) string {
+	return replace(text, func(r rune, _ string) string {
 		if r == '\n' || r == '\r' || r == '\t' {
 			return " "
 		}
-		return escape(r)
+		return strings.Trim(strconv.QuoteRuneToASCII(r), "'")
 	})
 }
 
-// Lines is Line for a text of several lines: it keeps newlines and tabs.
-func Lines(text string) string {
-	return replace(text, func(r rune) string {
-		if r == '\n' || r == '\t' {
-			return string(r)
-		}
-		return escape(r)
-	})
+// Writer passes text on with an escape for each control character but newline and tab. The escapes are those of JSON, so an
+// encoded document keeps its meaning. Each write must be whole characters.
+type Writer struct {
+	To io.Writer
+	// Keep are escape sequences that pass.
+	Keep []string
 }
 
-// JSON is Lines with the escapes of JSON, so that an encoded document keeps its meaning. Encoders escape only ASCII's controls.
-func JSON(text string) string {
-	return replace(text, func(r rune) string {
-		if r == '\n' || r == '\t' {
+// Write implements io.Writer.
+func (w *Writer) Write(text []byte) (int, error) {
+	out := replace(string(text), func(r rune, rest string) string {
+		if r == '\n' || r == '\t' || slices.ContainsFunc(w.Keep, func(kept string) bool { return strings.HasPrefix(rest, kept) }) {
 			return string(r)
 		}
 		return fmt.Sprintf(`\u%04x`, r)
 	})
-}
-
-// Log is the output of a logger that writes whole entries, as text or as JSON. It escapes them as JSON does.
-type Log struct{ To io.Writer }
-
-// Write implements io.Writer.
-func (l Log) Write(entry []byte) (int, error) {
-	if _, err := io.WriteString(l.To, JSON(string(entry))); err != nil {
+	if _, err := io.WriteString(w.To, out); err != nil {
 		return 0, err
 	}
-	return len(entry), nil
+	return len(text), nil
 }
 
 // isControl reports whether a terminal would obey a character: C0, DEL, C1, a separator of lines, or a change of direction.
@@ -111,17 +103,15 @@ func isControl(r rune) bool {
 	return unicode.IsControl(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
 }
 
-func escape(r rune) string { return strings.Trim(strconv.QuoteRuneToASCII(r), "'") }
-
-// replace replaces each control character, and each byte that is not UTF-8.
-func replace(text string, with func(rune) string) string {
+// replace replaces each control character, and each byte that is not UTF-8. The rest of the text begins with that character.
+func replace(text string, with func(r rune, rest string) string) string {
 	if utf8.ValidString(text) && !strings.ContainsFunc(text, isControl) {
 		return text
 	}
 	var b strings.Builder
-	for _, r := range text {
+	for i, r := range text {
 		if isControl(r) {
-			b.WriteString(with(r))
+			b.WriteString(with(r, text[i:]))
 		} else {
 			b.WriteRune(r)
 		}

@@ -145,6 +145,9 @@ func TestArrowsPointDownward(t *testing.T) {
 			if name == "internal/host/retry" && !slices.Contains(pure, s.dir()) { // whatever has effects may wait
 				continue
 			}
+			if name == "internal/host/printable" { // whatever handles text may limit it
+				continue
+			}
 			assert.Contains(t, allowed, strings.TrimPrefix(name, "internal/"), "%s imports %s", s.path, name)
 		}
 	}

@@ -1,0 +1,52 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
+)
+
+// limitTexts applies the limits of package printable to a decoded request. What a person typed is refused when it is too long,
+// and what a machine reports is cut. No control character stays in either.
+func limitTexts(request any) error {
+	var refusal error
+	check := func(member string, err error) {
+		if err != nil {
+			refusal = cmp.Or(refusal, fmt.Errorf("%s: %w", member, err))
+		}
+	}
+	printable.Rewrite(request, func(member, text string) string {
+		switch member {
+		case "reason":
+			check(member, printable.CheckReason(text))
+			if _, refusesLines := request.(*api.RevokeRequest); refusesLines {
+				return text
+			}
+			return printable.Line(text)
+		case "name", "id", "machine", "instance":
+			if text != "" && hasTypedName(request) {
+				check(member, printable.CheckName(text))
+			}
+			return printable.Name(text)
+		case "why", "doneWhy", "error", "shipError", "failed", "failing", "unable", "refused", "waiting", "gap", "what", "outcome", "phase",
+			"target", "targets":
+			return printable.Reason(text)
+		}
+		return text
+	})
+	if refusal != nil {
+		return api.BadRequestf("%v", refusal)
+	}
+	return nil
+}
+
+// hasTypedName reports whether a person chose the name or the ID in a request.
+func hasTypedName(request any) bool {
+	switch request.(type) {
+	case *api.LinkRequest, *api.RevokeRequest, *api.JoinRequest, *api.AddServerRequest, *api.EnrollRequest:
+		return true
+	}
+	return false
+}
