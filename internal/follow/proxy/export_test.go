@@ -35,11 +35,12 @@ func (p *Proxy) Waiting() (n int) {
 	return n
 }
 
-// Holds says whether a hold has begun.
+// Holds says whether a hold has begun at all ports.
 func (p *Proxy) Holds() bool {
-	p.listeners[0].mu.Lock()
-	defer p.listeners[0].mu.Unlock()
-	return p.listeners[0].holds > 0
+	last := p.listeners[len(p.listeners)-1]
+	last.mu.Lock()
+	defer last.mu.Unlock()
+	return last.holds > 0
 }
 
 func (p *Proxy) eachSession(do func(*session)) {

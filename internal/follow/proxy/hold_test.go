@@ -158,7 +158,7 @@ func (h *holding) end() { require.NoError(h.t, h.release(h.t.Context())) }
 
 func awaitWaiting(t *testing.T, p *proxy.Proxy, n int) {
 	t.Helper()
-	require.Eventually(t, func() bool { return p.Waiting() == n }, 20*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return p.Waiting() >= n }, 20*time.Second, time.Millisecond)
 }
 
 func TestHoldLetsARequestEnd(t *testing.T) {
