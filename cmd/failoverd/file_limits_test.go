@@ -129,7 +129,8 @@ func TestOversizedFilesAreRefusedUnderACap(t *testing.T) {
 
 func refusedUnderCap(t *testing.T, fact, reader, path, says string) {
 	t.Helper()
-	limit := "ulimit -d 262144"
+	// Unlike the released program, a test is linked with the C library, whose threads each count with their whole stack.
+	limit := "ulimit -d 262144 && ulimit -s 1024"
 	if info, _ := debug.ReadBuildInfo(); slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		limit = "true"
 	}

@@ -152,6 +152,7 @@ func Parse(name string, source []byte) ([]topology.Chain, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer text.SaveMemory()()
 	var f file
 	doubts, err := text.Decode(&f)
 	if err != nil {

@@ -3,7 +3,7 @@ package yamlfile
 import (
 	"bytes"
 	"fmt"
-	"strings"
+	"unicode/utf8"
 
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
@@ -20,8 +20,8 @@ type fault struct {
 	line    int
 	at      *place
 	message string
-	// from is an earlier line where the cause may be, 0 for none.
-	from int
+	// syntax says that the parser stopped at this line. The cause may be in an earlier one.
+	syntax bool
 }
 
 func faultf(line int, at *place, format string, args ...any) *fault {
@@ -47,17 +47,20 @@ func (f *File) explain(wrong *fault) error {
 		message = wrong.at.String() + ": " + message
 	}
 	message = shorten(message, longestMessage)
-	for _, number := range []int{wrong.line, wrong.from, wrong.line - 1} {
-		line := string(lineOf(f.text, number))
-		if i := strings.IndexFunc(line, isInvisible); i >= 0 && !strings.Contains(line[:i], "#") {
-			r := []rune(line[i:min(i+4, len(line))])[0]
-			message += fmt.Sprintf("; line %d has %s (%U): type a plain space instead", number, invisible[r], r)
+	number, hint := 0, ""
+	for line := range bytes.Lines(f.text) {
+		if number++; number > wrong.line {
 			break
 		}
-		if wrong.from == 0 { // only a syntax error can come from another line
-			break
+		if number < wrong.line && !wrong.syntax {
+			continue
+		}
+		if i := bytes.IndexFunc(line, isInvisible); i >= 0 && !bytes.Contains(line[:i], []byte("#")) {
+			r, _ := utf8.DecodeRune(line[i:])
+			hint = fmt.Sprintf("; line %d has %s (%U): type a plain space instead", number, invisible[r], r)
 		}
 	}
+	message += hint
 	return fmt.Errorf("%s:%d: %s", f.name, wrong.line, message)
 }
 

@@ -56,16 +56,19 @@ func checkText(text []byte) (int, *fault) {
 	return values.total, nil
 }
 
-// manyValues is the size from which a file is parsed under saveMemory.
+// manyValues is the size from which a file counts as large.
 const manyValues = 100_000
 
 var oneLargeFile sync.Mutex
 
-// saveMemory lets one large file be parsed at a time, and collects garbage early until done is called.
-// The parser makes as much garbage as it keeps, so a file at the limit would take 200 MB otherwise.
-func saveMemory() (done func()) {
+// SaveMemory lets one large file be worked on at a time, and collects garbage early until done is called. A file at the limit
+// would take 200 MB otherwise. It does nothing for a small file.
+func (f *File) SaveMemory() (done func()) {
+	if f.values < manyValues {
+		return func() {}
+	}
 	oneLargeFile.Lock()
-	usual := debug.SetGCPercent(30)
+	usual := debug.SetGCPercent(25)
 	return func() {
 		debug.SetGCPercent(usual)
 		oneLargeFile.Unlock()

@@ -20,16 +20,6 @@ var version12 = regexp.MustCompile(`(?m)^%YAML[ \t]+1\.2\b`)
 
 // parse returns the top node of each document.
 func parse(text []byte) ([]*yaml.Node, *fault) {
-	if bytes.IndexByte(text, '\r') >= 0 {
-		text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
-	}
-	values, wrong := checkText(text)
-	if wrong != nil {
-		return nil, wrong
-	}
-	if values > manyValues {
-		defer saveMemory()()
-	}
 	if head := text[:min(len(text), 4096)]; version12.Match(head) {
 		text = append(version12.ReplaceAll(head, []byte("%YAML 1.1")), text[len(head):]...)
 	}
@@ -104,15 +94,16 @@ func syntaxFault(text []byte, e *yaml.LoadError) *fault {
 		wrong.message = fmt.Sprintf("the alias at column %d has no anchor above it in this document: "+
 			"define one with &NAME, or put the value in quotes", e.Mark.Column)
 	}
-	wrong.from = wrong.line
+	wrong.syntax = true
 	if from := e.ContextMark.Line; from > 0 && from != wrong.line {
-		wrong.from = from
 		wrong.message += fmt.Sprintf(" (%s that begins in line %d)", e.ContextMsg, from)
 	}
 	line := lineOf(text, wrong.line)
 	switch line = line[:min(len(line), 4096)]; {
 	case bracketedAddress.Match(line):
 		wrong.message += `; put an IPv6 address in quotes: "[::1]:3306"`
+	case bytes.HasPrefix(line, []byte("```")):
+		wrong.message += "; remove the ``` of Markdown"
 	case bytes.HasPrefix(bytes.TrimLeft(line, " "), []byte("\t")):
 		wrong.message += "; indent with spaces, not with tabs"
 	}

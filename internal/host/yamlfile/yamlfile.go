@@ -5,6 +5,7 @@
 package yamlfile
 
 import (
+	"bytes"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -18,9 +19,10 @@ import (
 
 // File is a parsed file, with its documents combined and its aliases and merge keys resolved.
 type File struct {
-	name string
-	text []byte
-	root *yaml.Node // a mapping
+	name   string
+	text   []byte
+	values int        // how many keys and values it has, about
+	root   *yaml.Node // a mapping
 }
 
 // Read reads and parses the file at path.
@@ -38,6 +40,14 @@ func Parse(name string, source []byte) (*File, error) {
 		return nil, textfile.TooLong(name)
 	}
 	f := &File{name: name, text: textfile.Decode(source)}
+	if bytes.IndexByte(f.text, '\r') >= 0 {
+		f.text = bytes.ReplaceAll(bytes.ReplaceAll(f.text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
+	}
+	var wrong *fault
+	if f.values, wrong = checkText(f.text); wrong != nil {
+		return nil, f.explain(wrong)
+	}
+	defer f.SaveMemory()()
 	documents, wrong := parse(f.text)
 	if wrong == nil {
 		f.root, wrong = resolve(documents)

@@ -106,6 +106,8 @@ func TestErrorsNameTheirPlaceAndNoSecret(t *testing.T) {
 		"map:\n\ta: {}":                                  "indent with spaces",
 		"port: 1\ntext:\u00a0a\non: true":                "line 2 has a no-break space (U+00A0)",
 		"text:\u00a0a\non: true":                         "line 1 has a no-break space (U+00A0)",
+		"text:\u00a0a\n# c\n\n# d\non: true":             "line 1 has a no-break space (U+00A0)",
+		"```yaml\ntext: a\n```":                          "remove the ``` of Markdown",
 		"text\u00a0: a":                                  "line 1 has a no-break space (U+00A0)",
 		"port: 1\ntext: M\xfcller":                       "f.yaml:2: this line is not UTF-8",
 		"text: \x1b[2J":                                  "f.yaml:1: this line has the control character U+001B",
