@@ -116,6 +116,11 @@ func marked(c *Case)     { c.Chain.HighWater = GTIDSpan(c.Chain.Servers[0].UUID,
 func guarded(c *Case)    { c.Guarded = []string{"a"} }
 func failedOver(c *Case) { c.Chain.Last = &Promotion{Kind: "failover", At: c.Now.Add(-time.Minute)} }
 
+// dumpAcks puts the dump slave into the journal's set of ackers.
+func dumpAcks(armed bool) change {
+	return together(func(c *Case) { c.Chain.Ackers = []string{"b", "d"} }, at("d", func(f *Facts) { f.ReplicaSemiSync = armed }))
+}
+
 var changedCases = []struct {
 	name   string
 	want   RuleName
@@ -134,6 +139,10 @@ var changedCases = []struct {
 	{"the hold-down ends with a kill", RuleMasterFrozen, "a", together(guarded, failedOver, frozenFor(11*time.Second))},
 	{"only a non-acker hears it", RuleMasterSilent, "a", together(frozenFor(3*time.Second), unheardAt("d", 0))},
 	{"its acker hears it", RuleMasterSeenByReplicas, "a", together(frozenFor(3*time.Second), unheardAt("b", 0))},
+	{"one of two ackers hears it", RuleMasterSeenByReplicas, "a", together(frozenFor(3*time.Second), unheardAt("d", 0), dumpAcks(true))},
+	{"only a disarmed acker hears it", RuleMasterSilent, "a", together(frozenFor(3*time.Second), unheardAt("d", 0), dumpAcks(false))},
+	{"a disarmed acker is no witness", RuleMasterSeenByReplicas, "a",
+		together(frozenFor(3*time.Second), unheardAt("b", 0), at("b", func(f *Facts) { f.ReplicaSemiSync = false }))},
 
 	{"left relaxed by a failover", RuleServerRelaxed, "c", together(unsynced, listed("c", func(s *Server) { s.Relaxed = "first" }))},
 	{"a minute to execute", RuleFailoverSlow, "b", drains("b", time.Minute)},

@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -70,22 +69,33 @@ func (p *Assessment) dead() (certain bool, why string, ok bool) {
 }
 
 // cutOff is the second witness of a silent master: its replicas lost it, or so many of its ackers that it can commit
-// nothing, whoever else still hears it.
+// nothing, whoever else still hears it. An acker with semi-sync off, as one that was being dropped, acknowledges nothing.
 func (p *Assessment) cutOff() (bool, string) {
 	timeout := p.Chain.Policy.LinkDeadAfter
 	agree, how := p.replicasAgree(timeout)
 	if agree || p.Chain.AcksAtMaster() == 0 {
 		return agree, how
 	}
-	lost := slices.DeleteFunc(slices.Clone(p.Chain.Ackers), func(name string) bool {
+	var lost, off []string
+	for _, name := range p.Chain.Ackers {
 		a := p.seen[name]
 		_, known := p.stillHears(a, timeout)
-		return !known || !p.follows(a, p.master) || a.facts.Link.IO == Off || a.facts.Link.Silence < timeout || a.tellsLate(timeout)
-	})
-	if len(lost) < max(p.Chain.RevokeNeeded(), 1) {
+		switch {
+		case !known || !p.follows(a, p.master):
+		case a.facts.Link.IO != Off && a.facts.Link.Silence >= timeout && !a.tellsLate(timeout):
+			lost = append(lost, name)
+		case !a.facts.ReplicaSemiSync:
+			off = append(off, name)
+		}
+	}
+	if len(lost) == 0 || len(lost)+len(off) < p.Chain.RevokeNeeded() {
 		return false, how
 	}
-	return true, fmt.Sprintf("its ackers {%s} lost it too", join(lost))
+	how = fmt.Sprintf("its ackers {%s} lost it too", join(lost))
+	if len(off) > 0 {
+		how += fmt.Sprintf(", and {%s} have semi-sync off", join(off))
+	}
+	return true, how
 }
 
 // deadNoReplicas is death when no direct replica is left to ask.

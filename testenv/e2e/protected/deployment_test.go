@@ -65,7 +65,7 @@ func deploy(t *testing.T, o stage.Options) *stage.Stage {
 		o.Chain.Network = testenv.Proxied
 	}
 	// One test's failover does not hold up the next one's, and a busy machine causes none.
-	o.Policy = []string{"holdDown: 1s", "deadAfter: 3s"}
+	o.Policy = append(o.Policy, "holdDown: 1s", "deadAfter: 3s")
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	s, err := stage.New(ctx, o)

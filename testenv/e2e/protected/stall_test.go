@@ -55,17 +55,41 @@ func TestWritesGoOnWhenWaitingCommitsHoldAllConnections(t *testing.T) {
 
 func TestAMasterThatOnlyANonAckerHearsIsFailedOver(t *testing.T) {
 	d := shared(t)
-	// A leader that reaches the master could make the dump slave acknowledge instead.
-	near := d.Watchers[0]
-	if d.Leader(t.Context()) == near {
-		near = d.Watchers[1]
-	}
+	d.await("only the candidate acknowledges", func(p api.Product) bool { return healthy(p) && len(p.Ackers) == 1 })
 
-	d.isolate(d.master, d.dump.Name, near.Name)
+	d.isolateMasterButForDump()
 
 	d.failsOver()
 	d.nothingIsLost()
 	d.recovers()
+}
+
+// The cut comes between the two steps that drop an acker: it has semi-sync off, and the journal still counts it.
+func TestAMasterThatOnlyADisarmedAckerHearsIsFailedOver(t *testing.T) {
+	onRequest(t)
+	d := own(t, 4, stage.Options{Policy: []string{"ackers: [candidate, dump]"}})
+	d.await("two servers acknowledge", func(p api.Product) bool { return healthy(p) && len(p.Ackers) == 2 })
+
+	d.isolateMasterButForDump()
+	d.await("the watchers have lost the master", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleMasterSeenByReplicas })
+	for _, statement := range []string{"SET GLOBAL rpl_semi_sync_replica_enabled = OFF", "STOP REPLICA IO_THREAD", "START REPLICA IO_THREAD"} {
+		d.sql(d.dump, statement)
+	}
+
+	d.failsOver()
+	d.nothingIsLost()
+	d.recovers()
+}
+
+// isolateMasterButForDump leaves the master the dump slave and one watcher. That is not the leader, which could make the
+// dump slave acknowledge.
+func (d *deployment) isolateMasterButForDump() {
+	d.t.Helper()
+	near := d.Watchers[0]
+	if d.Leader(d.t.Context()) == near {
+		near = d.Watchers[1]
+	}
+	d.isolate(d.master, d.dump.Name, near.Name)
 }
 
 func TestStatusNamesWaitingCommitsAndACommandThatWorks(t *testing.T) {
