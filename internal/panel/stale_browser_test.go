@@ -197,6 +197,29 @@ func TestAPageThatWasAwayIsNotLiveUntilItHasNews(t *testing.T) {
 	s.Holds(looksLive)
 }
 
+func TestAPageThatLoadsItselfAgainDoesNotCancelAClick(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "shop")
+	// The click is answered once the page has heard that it is outdated: then it asks for itself, or later for a new stream.
+	var clicked atomic.Bool
+	heard, hear := context.WithCancel(t.Context())
+	defer hear()
+	pages := w.pages
+	w.pages = http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/history" {
+			clicked.Store(true)
+			w.backend.AddShop("blog") // a new tile
+			<-heard.Done()
+		} else if clicked.Load() {
+			hear()
+		}
+		pages.ServeHTTP(rw, r)
+	})
+	s := openSite(t, w)
+	s.Do(chromedp.Evaluate(`setTimeout(() => document.querySelector('a[href="/history"]').click())`, nil))
+	s.Holds(`location.pathname === '/history'`)
+}
+
 func TestTabsInTheBackgroundLeaveConnectionsForOthers(t *testing.T) {
 	t.Parallel()
 	s := openSite(t, newWorld(t, "shop"))

@@ -5,6 +5,7 @@
   const oldAfter = 2600 // ms. The watchers are asked once a second, and a beat comes at least twice a second.
   const retryAfter = 1000
   const connectWithin = 5000
+  const leaveWithin = 15000
   const root = document.documentElement
   const pulse = document.getElementById('pulse')
   const cut = document.getElementById('cut')
@@ -131,7 +132,12 @@
   const ticked = field => field.type === 'radio' || field.type === 'checkbox'
   const keyOf = field => ticked(field) ? field.name + '=' + field.value : field.name
 
+  // A reload would cancel the link or the form that is on its way. The page stays after a download, so the wait has a limit.
+  let left = null
+  addEventListener('beforeunload', () => { left = moment() })
+
   function reload () {
+    if (left && since(left) < leaveWithin) return setTimeout(reload, retryAfter)
     const typed = fields().map(field => [keyOf(field), ticked(field) ? field.checked : field.value])
     try {
       sessionStorage.setItem(here, JSON.stringify({ typed: Object.fromEntries(typed), focus: document.activeElement.id }))

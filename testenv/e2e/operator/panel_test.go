@@ -38,6 +38,7 @@ func TestSwitchoversInTheBrowserLoseNothing(t *testing.T) {
 	e2e.AwaitWrites(t, s, 2)
 
 	e2e.AwaitHealthy(t, s)
+	b.Sees("Post-mortem as Markdown") // the plan has ended, and its page is not loaded again
 	b.Click(`a[href="/products/` + s.Product + `"]`)
 	b.Sees("What you can do")
 	b.TabTo("Switch over…")
@@ -52,6 +53,7 @@ func TestSwitchoversInTheBrowserLoseNothing(t *testing.T) {
 	e2e.AwaitWrites(t, s, 3)
 
 	e2e.AwaitHealthy(t, s)
+	b.Sees("Post-mortem as Markdown")
 	b.Click(`a[href="/"]`)
 	b.Sees("1 healthy")
 	s.Master(ctx).Kill()
