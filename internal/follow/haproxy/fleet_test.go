@@ -16,6 +16,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/follow"
 	"github.com/failoverd/failoverd/internal/follow/haproxy"
+	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
@@ -117,6 +118,29 @@ func TestManyHoldsDelayNoFailover(t *testing.T) {
 	}
 }
 
+// await starts a client every 2 ms, until one has reached each product's writer: that is first. Clients that came between two writers wait
+// for HAProxy's next try, and last is when they are through too.
+func (f *fleet) await(names []string) (first, last time.Duration) {
+	began := time.Now()
+	var clients sync.WaitGroup
+	for _, name := range names {
+		served, tell := context.WithCancel(f.t.Context())
+		for served.Err() == nil {
+			require.Less(f.t, time.Since(began), timeout, "%s has its writer", name)
+			clients.Go(func() {
+				if f.serves(name) {
+					tell()
+				}
+			})
+			retry.Sleep(served, 2*time.Millisecond)
+		}
+		tell()
+	}
+	first = time.Since(began)
+	clients.Wait()
+	return first, time.Since(began)
+}
+
 // BenchmarkFleet runs a follower, and measures from a config's publication, or HAProxy's start, until new clients reach the writers.
 func BenchmarkFleet(b *testing.B) {
 	f := startFleet(b)
@@ -130,13 +154,6 @@ func BenchmarkFleet(b *testing.B) {
 		_, err = store.Put(b.Context(), publish.HeadKey, head.Bytes, object.Always)
 		require.NoError(b, err)
 	}
-	await := func(names ...string) {
-		for _, name := range names {
-			for end := time.Now().Add(timeout); !f.serves(name); <-time.After(time.Millisecond) {
-				require.True(b, time.Now().Before(end), "%s has its writer", name)
-			}
-		}
-	}
 	move()
 	ctx, stop := context.WithCancel(b.Context())
 	var running sync.WaitGroup
@@ -147,7 +164,7 @@ func BenchmarkFleet(b *testing.B) {
 			CacheDir: filepath.Join(b.TempDir(), "cache"), Poll: time.Millisecond,
 			Targets: []follow.Target{{HAProxy: f.place}}}, hclog.NewNullLogger()))
 	})
-	await(f.names...)
+	f.await(f.names)
 	for _, c := range []struct {
 		name     string
 		products []string
@@ -158,15 +175,15 @@ func BenchmarkFleet(b *testing.B) {
 		{"restart", f.names, func(...string) { f.program.Kill(); f.start() }},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			var took []time.Duration
+			var took, held []time.Duration
 			for b.Loop() {
 				<-time.After(time.Duration(len(took)%10) * 110 * time.Millisecond) // anywhere between two comparisons
 				c.event(c.products...)
-				began := time.Now()
-				await(c.products...)
-				took = append(took, time.Since(began))
+				first, last := f.await(c.products)
+				took, held = append(took, first), append(held, last)
 			}
 			slices.Sort(took)
+			b.ReportMetric(slices.Max(held).Seconds()*1000, "last-client-ms")
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(took[len(took)/2].Seconds()*1000, "median-ms")
 			b.ReportMetric(took[len(took)-1].Seconds()*1000, "max-ms")
