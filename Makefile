@@ -30,12 +30,10 @@ TESTS := GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-h
 # documents, sets of GTIDs in a word, and the formats that keep secrets out of whatever prints them.
 FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|MustGTIDSet|GTIDSpan|Options\.(Go)?String)$$
 
-.PHONY: help build demo test test-short test-all test-alertmanager lint check clean
-.PHONY: test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts upgrade mutants sim sim-day faults soak cover
-.PHONY: test-haproxy bench-sinks
-.PHONY: test-server-page
-.PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-proxy bench-clients screenshots release check-package
-.PHONY: test-limits
+.PHONY: help build demo test test-short test-all lint check clean screenshots release check-package
+.PHONY: test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts test-haproxy test-server-page
+.PHONY: test-limits test-alertmanager upgrade mutants sim sim-day faults soak cover
+.PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-sinks bench-proxy bench-clients
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "%s%s\n", n++ ? "\n" : "", substr($$0, 5)} \
