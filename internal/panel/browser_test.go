@@ -147,6 +147,7 @@ func TestASwitchoverByKeyboardAlone(t *testing.T) {
 	}
 	w.backend.Finish("shop")
 	b.Sees("stopped for about 40 ms")
+	b.Sees("Post-mortem as Markdown") // the plan has ended, and its page is not loaded again
 	b.Click(`a[href="/products/shop"]`)
 	b.Sees("Rules that apply, the first one counts master-moved")
 	w.backend.See("shop", apitest.LostViews("shop", "db2")...)

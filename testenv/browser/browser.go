@@ -5,12 +5,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
@@ -30,8 +32,9 @@ type Browser struct {
 }
 
 const (
-	timeout  = 30 * time.Second
-	tryAgain = 10 * time.Millisecond
+	timeout    = 30 * time.Second
+	tryAgain   = 10 * time.Millisecond
+	clickTries = 20
 )
 
 // Open starts a browser on a page. The test is skipped where there is none to be had.
@@ -134,10 +137,17 @@ func (b *Browser) Holds(expression string) {
 	}
 }
 
-// Click clicks on what a selector of CSS finds first.
+// Click clicks on what a selector of CSS finds first. It looks again when a live page has replaced that meanwhile.
 func (b *Browser) Click(selector string) {
 	b.t.Helper()
-	b.Do(chromedp.Click(selector, chromedp.ByQuery))
+	b.Do(chromedp.ActionFunc(func(ctx context.Context) error {
+		for tries := 1; ; tries++ {
+			err := chromedp.Click(selector, chromedp.ByQuery).Do(ctx)
+			if _, gone := errors.AsType[*cdproto.Error](err); !gone || tries == clickTries {
+				return err
+			}
+		}
+	}))
 }
 
 // Press presses keys, or types a text, where the focus is.
