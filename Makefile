@@ -23,6 +23,9 @@ CC_FOUND := $(shell command -v $$($(GO) env CC | cut -d' ' -f1) 2>/dev/null)
 RACE     := $(if $(CC_FOUND),-race,)
 TOOL     := $(GO) tool -modfile=.ci/tools.mod
 
+# What needs no race detector is compiled as the program is shipped, so that it shares the program's build cache.
+SHIPPED := CGO_ENABLED=0 GOFLAGS='$(shell $(GO) env GOFLAGS) -trimpath'
+
 # gotestsum prints a line for each package, and at the end what was skipped, what failed, the counts and the time.
 TESTS := GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-hide-empty-pkg --raw-command -- .ci/test
 
@@ -42,7 +45,7 @@ help:
 ##@ Every day
 
 build: ## build bin/failoverd
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/failoverd
+	$(SHIPPED) $(GO) build -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/failoverd
 
 demo: build ## a whole deployment on this machine, to break (fetches MySQL on the first run)
 	@bin/failoverd demo
@@ -55,16 +58,16 @@ test-short: ## only the tests that need no MySQL, without the race detector
 	$(GO) test -short $$($(GO) list ./... | grep -v '/testenv$$')
 
 lint: ## staticcheck, and code that nothing or only tests use
-	$(TOOL) staticcheck ./...
-	@dead=$$($(TOOL) deadcode -test -filter 'failoverd/(cmd|internal)' ./...); \
+	$(SHIPPED) $(TOOL) staticcheck ./...
+	@dead=$$($(SHIPPED) $(TOOL) deadcode -test -filter 'failoverd/(cmd|internal)' ./...); \
 	[ -z "$$dead" ] || { echo "$$dead"; exit 1; }
-	@dead=$$($(TOOL) deadcode -filter 'failoverd/(cmd|internal)' ./... | sed -E '\%$(FOR_TESTS)%d'); \
+	@dead=$$($(SHIPPED) $(TOOL) deadcode -filter 'failoverd/(cmd|internal)' ./... | sed -E '\%$(FOR_TESTS)%d'); \
 	[ -z "$$dead" ] || { echo 'only tests use this; connect it, remove it, or add it to FOR_TESTS:'; echo "$$dead"; exit 1; }
 
 check:
 	@unformatted=$$(gofmt -l .); \
 	[ -z "$$unformatted" ] || { echo "not as gofmt would have it:"; echo "$$unformatted"; exit 1; }
-	$(GO) vet ./...
+	$(SHIPPED) $(GO) vet ./...
 
 ##@ Longer tests
 
@@ -100,7 +103,7 @@ test-alertmanager: ## notifications through a real Alertmanager with default set
 	$(GO) test ./internal/notify -count=1 -timeout 20m -parallel 8 -v -run RealAlertmanager -alertmanager
 
 test-hosts: ## four Debian hosts under systemd, from getting started to power loss (needs root); ONLY=expression
-	$(GO) test ./testenv/hosts -run '^TestScenarios$$' -count=1 -timeout 3h -v -hosts -only '$(value ONLY)'
+	$(SHIPPED) $(GO) test ./testenv/hosts -run '^TestScenarios$$' -count=1 -timeout 3h -v -hosts -only '$(value ONLY)'
 
 test-requirements: ## break each requirement at a real candidate, then kill the master; ONLY=expression
 	$(GO) test ./testenv/soak -run '^TestABrokenRequirementLosesNothing$$' -count=1 -timeout 2h -v -requirements '$(or $(value ONLY),.)'
