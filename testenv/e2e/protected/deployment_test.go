@@ -4,12 +4,14 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
@@ -37,7 +39,12 @@ func shared(t *testing.T) *deployment {
 			assert.NoError(t, discardShared())
 		}
 	})
-	return begin(t, sharedStage)
+	d := begin(t, sharedStage)
+	// A chain is healthy a moment before an acker that stood in is dropped.
+	d.await("only the candidate acknowledges", func(p api.Product) bool {
+		return settled(p) && slices.Equal(p.Ackers, []string{d.candidate.Name})
+	})
+	return d
 }
 
 func discardShared() error {

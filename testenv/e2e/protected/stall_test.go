@@ -55,7 +55,6 @@ func TestWritesGoOnWhenWaitingCommitsHoldAllConnections(t *testing.T) {
 
 func TestAMasterThatOnlyANonAckerHearsIsFailedOver(t *testing.T) {
 	d := shared(t)
-	d.await("only the candidate acknowledges", func(p api.Product) bool { return healthy(p) && len(p.Ackers) == 1 })
 
 	d.isolateMasterButForDump()
 
