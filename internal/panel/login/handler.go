@@ -100,20 +100,27 @@ func (h *handler) ask(w http.ResponseWriter, r *http.Request) {
 		h.next.ServeHTTP(w, r.WithContext(ctx))
 		return
 	}
-	to := "/login"
-	if r.Method == http.MethodGet && r.URL.Path != "/" {
-		to += "?next=" + url.QueryEscape(r.URL.RequestURI())
-	}
 	switch {
 	case r.Header.Get("HX-Request") != "": // the page is open and its session has ended
-		w.Header().Set("HX-Redirect", "/login")
+		page, _ := url.Parse(r.Header.Get("HX-Current-URL")) // without one, the login leads to the first page
+		w.Header().Set("HX-Redirect", loginFor(page))
 		http.Error(w, "The session has expired.", http.StatusUnauthorized)
-	case r.Method == http.MethodGet || r.Method == http.MethodHead:
-		http.Redirect(w, r, to, http.StatusSeeOther)
+	case r.Method == http.MethodGet:
+		http.Redirect(w, r, loginFor(r.URL), http.StatusSeeOther)
+	case r.Method == http.MethodHead:
+		http.Redirect(w, r, loginFor(nil), http.StatusSeeOther)
 	default:
 		h.Logger.Warn("panel request refused", "why", "no session", "method", r.Method, "path", r.URL.Path, "from", r.RemoteAddr)
 		h.show(w, http.StatusUnauthorized, content{Problem: "The session has expired, and nothing was changed.", Kept: keep(w, r)})
 	}
+}
+
+// loginFor is the address of the login that leads back to a page, which may be nil.
+func loginFor(page *url.URL) string {
+	if page == nil || page.Path == "" || page.Path == "/" {
+		return "/login"
+	}
+	return "/login?next=" + url.QueryEscape(page.RequestURI())
 }
 
 // lookAgain is how often an open page's session is looked for.

@@ -104,11 +104,12 @@ func TestASessionThatEndedDoesNothing(t *testing.T) {
 	request, err := http.NewRequestWithContext(t.Context(), "GET", ada.url+"/", nil)
 	require.NoError(t, err)
 	request.Header.Set("HX-Request", "true")
+	request.Header.Set("HX-Current-URL", ada.url+"/products/shop")
 	response, err := ada.Do(request)
 	require.NoError(t, err)
 	status, _ = read(t, response)
 	assert.Equal(t, http.StatusUnauthorized, status)
-	assert.Equal(t, "/login", response.Header.Get("HX-Redirect"), "an open page goes to the login")
+	assert.Equal(t, "/login?next=%2Fproducts%2Fshop", response.Header.Get("HX-Redirect"), "an open page goes to the login, and back")
 }
 
 func TestAnOpenPageHearsNothingAfterItsSession(t *testing.T) {
