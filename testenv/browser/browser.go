@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"sync"
 	"testing"
 	"time"
@@ -65,6 +66,10 @@ func Open(t *testing.T, url string) *Browser {
 	return b
 }
 
+// dropped is what Chromium says when an interface of the machine changes, as in other tests' partitions, and htmx of a request
+// without an answer. A request that fails for another reason has a complaint of Chromium's own.
+var dropped = regexp.MustCompile(`net::ERR_NETWORK_CHANGED|^error "htmx:(afterRequest|sendError),`)
+
 // listen notes errors of scripts, what the console says, and what the content security policy stopped.
 func (b *Browser) listen(event any) {
 	said := ""
@@ -79,6 +84,9 @@ func (b *Browser) listen(event any) {
 	case *log.EventEntryAdded:
 		said = e.Entry.Text + " " + e.Entry.URL
 	default:
+		return
+	}
+	if dropped.MatchString(said) {
 		return
 	}
 	b.mu.Lock()
