@@ -81,12 +81,13 @@ func (p *deltaPiece) write(ctx context.Context, packer *Packer, isUpsert bool) (
 	if err != nil {
 		return Delta{}, err
 	}
-	p.chunk.Ref = ref
+	chunk := p.chunk // the caller fills p again
+	chunk.Ref = ref
 	delta := Delta{Touches: runsOf(p.touches)}
 	if isUpsert {
-		delta.Upserts = &p.chunk
+		delta.Upserts = &chunk
 	} else {
-		delta.Deletes = &p.chunk
+		delta.Deletes = &chunk
 	}
 	return delta, nil
 }
