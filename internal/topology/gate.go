@@ -285,12 +285,6 @@ func (f Facts) losesData() bool {
 	return f.Clone != nil && (f.Clone.Emptied || f.Clone.State == CloneInProgress)
 }
 
-// series is the part of a version that names its release series, such as 8.4.
-func series(version string) string {
-	parts := strings.SplitN(version, ".", 3)
-	return strings.Join(parts[:min(2, len(parts))], ".")
-}
-
 func without(names, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }

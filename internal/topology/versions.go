@@ -6,32 +6,17 @@ import (
 	"strings"
 )
 
-// release is a version of MySQL: the series, such as 8.4, and the point release in it.
-type release struct{ major, minor, patch int }
-
-func releaseOf(version string) (r release) {
-	_, _ = fmt.Sscanf(version, "%d.%d.%d", &r.major, &r.minor, &r.patch) // what cannot be read is 0
-	return r
-}
-
-// series compares as the series of two versions do: replication works from an older one
-// to a newer one, not back.
-func (r release) series() int { return r.major*1000 + r.minor }
-
 // olderSeries says that version a is of an older series than b; what is not known is not.
 func olderSeries(a, b string) bool {
-	return a != b && a != "" && b != "" && releaseOf(a).series() < releaseOf(b).series()
+	return a != b && a != "" && b != "" && SeriesOf(a).Compare(SeriesOf(b)) < 0
 }
 
 // clones says that CLONE copies between servers of these versions: within one series, and
 // before 8.0.37 within one point release.
 func clones(from, to string) bool {
-	a, b := releaseOf(from), releaseOf(to)
-	if a.series() != b.series() {
-		return false
-	}
-	early := a.series() == release{major: 8}.series() && min(a.patch, b.patch) < 37
-	return !early || a.patch == b.patch
+	a, b := ParseVersion(from), ParseVersion(to)
+	early := a.Series() == Series{8, 0} && min(a.Patch, b.Patch) < 37
+	return a.Series() == b.Series() && (!early || a.Patch == b.Patch)
 }
 
 func (p *Assessment) version(name string) string {
@@ -84,14 +69,14 @@ func (c Chain) MixOf(versions map[string]string) string {
 	newest, groups := "", []string{}
 	servers := slices.Clone(c.Servers)
 	slices.SortStableFunc(servers, func(a, b Server) int {
-		return releaseOf(versions[a.Name]).series() - releaseOf(versions[b.Name]).series()
+		return SeriesOf(versions[a.Name]).Compare(SeriesOf(versions[b.Name]))
 	})
 	for _, s := range servers {
 		version := versions[s.Name]
 		switch {
 		case version == "":
 		case newest == "" || olderSeries(newest, version):
-			groups, newest = append(groups, fmt.Sprintf("MySQL %s at %s", series(version), s.Name)), version
+			groups, newest = append(groups, fmt.Sprintf("MySQL %s at %s", SeriesOf(version), s.Name)), version
 		default:
 			groups[len(groups)-1] += ", " + s.Name
 		}

@@ -1,4 +1,4 @@
-// Package sqltext writes names and strings as they stand in MySQL's statements.
+// Package sqltext reads and writes the text of MySQL's statements. It needs no server.
 package sqltext
 
 import "strings"

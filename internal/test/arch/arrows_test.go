@@ -43,7 +43,7 @@ var arrows = map[string][]string{
 	// Copies of whole servers: how they are made, and when.
 	"snapshot":         {"topology", "object"},
 	"snapshot/binlog":  {"topology", "object", "snapshot"},
-	"snapshot/restore": {"topology", "object", "snapshot", "snapshot/binlog"},
+	"snapshot/restore": {"topology", "object", "snapshot", "snapshot/binlog", "mysql/sqltext"},
 	"backup":           {"topology", "object", "snapshot", "snapshot/binlog", "snapshot/restore", "backup/wire"},
 	"snapshot/search":  {"snapshot"},
 	"backup/wire":      {"topology"},

@@ -1,0 +1,108 @@
+package sqltext
+
+import "strings"
+
+// Action is what a foreign key does to child rows, in the words of SQL. It is empty where the definition names none.
+type Action string
+
+// The actions of ON DELETE and ON UPDATE.
+const (
+	Cascade    Action = "CASCADE"
+	SetNull    Action = "SET NULL"
+	SetDefault Action = "SET DEFAULT"
+	Restrict   Action = "RESTRICT"
+	NoAction   Action = "NO ACTION"
+)
+
+// ChangesRows reports whether the action deletes or updates child rows.
+func (a Action) ChangesRows() bool { return a == Cascade || a == SetNull || a == SetDefault }
+
+// ForeignKey is a foreign key of a table. No name in it is quoted.
+type ForeignKey struct {
+	Name    string
+	Columns []string
+	// ParentDatabase is empty for a parent in the child's database.
+	ParentDatabase, Parent string
+	ParentColumns          []string
+	OnDelete, OnUpdate     Action
+}
+
+// ForeignKeys returns the foreign keys in the result of SHOW CREATE TABLE. If certain is false, the table may have others.
+func ForeignKeys(create string) (keys []ForeignKey, certain bool) {
+	if !strings.Contains(strings.ToUpper(create), "FOREIGN") {
+		return nil, true
+	}
+	tokens, certain := Tokens(create, Mode{ANSIQuotes: true}) // the server writes no string in double quotes
+	for i := range tokens {
+		if !Begins(tokens[i:], "FOREIGN KEY") {
+			continue
+		}
+		rest := cursor(tokens[i+2:])
+		key, ok := rest.foreignKey()
+		if i >= 2 && tokens[i-2].Is("CONSTRAINT") {
+			key.Name = tokens[i-1].Name()
+		}
+		if certain = certain && ok; ok {
+			keys = append(keys, key)
+		}
+	}
+	return keys, certain
+}
+
+// cursor is the tokens that are not read yet.
+type cursor []Token
+
+// foreignKey reads what follows FOREIGN KEY, up to the end of the table's item.
+func (c *cursor) foreignKey() (key ForeignKey, ok bool) {
+	if key.Columns = c.names(); key.Columns == nil || !c.accept("REFERENCES") {
+		return key, false
+	}
+	if key.Parent = c.name(); c.accept(".") {
+		key.ParentDatabase, key.Parent = key.Parent, c.name()
+	}
+	if key.ParentColumns = c.names(); c.accept("MATCH") {
+		c.name()
+	}
+	if c.accept("ON DELETE") {
+		key.OnDelete = c.action()
+	}
+	if c.accept("ON UPDATE") {
+		key.OnUpdate = c.action()
+	}
+	return key, len(key.ParentColumns) == len(key.Columns) && (c.accept(",") || c.accept(")"))
+}
+
+func (c *cursor) accept(phrase string) bool {
+	found := Begins(*c, phrase)
+	if found {
+		*c = (*c)[1+strings.Count(phrase, " "):]
+	}
+	return found
+}
+
+func (c *cursor) name() (name string) {
+	if len(*c) > 0 {
+		name, *c = (*c)[0].Name(), (*c)[1:]
+	}
+	return name
+}
+
+// names reads a list in parentheses. It is nil if there is none.
+func (c *cursor) names() (names []string) {
+	for more := c.accept("("); more; more = c.accept(",") {
+		names = append(names, c.name())
+	}
+	if !c.accept(")") {
+		return nil
+	}
+	return names
+}
+
+func (c *cursor) action() Action {
+	for _, a := range []Action{Cascade, SetNull, SetDefault, Restrict, NoAction} {
+		if c.accept(string(a)) {
+			return a
+		}
+	}
+	return ""
+}
