@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // series is a set of release series of MySQL.
@@ -20,19 +22,19 @@ const (
 )
 
 var triedSeries = []struct {
-	series   series
-	name     string
-	versions *regexp.Regexp
+	series series
+	since  topology.Version
 }{
-	{mysql80, "8.0", regexp.MustCompile(`^8\.0\.(2[6-9]|[3-9]\d)\b`)},
-	{mysql84, "8.4", regexp.MustCompile(`^8\.4\.\d`)},
-	{mysql97, "9.7", regexp.MustCompile(`^9\.7\.\d`)},
+	{mysql80, topology.Version{Major: 8, Minor: 0, Patch: 26}},
+	{mysql84, topology.Version{Major: 8, Minor: 4}},
+	{mysql97, topology.Version{Major: 9, Minor: 7}},
 }
 
 // seriesOf is the series of a version; none when rewind was not tested with it.
 func seriesOf(version string) series {
+	v := topology.ParseVersion(version)
 	for _, tried := range triedSeries {
-		if tried.versions.MatchString(version) {
+		if v.Series() == tried.since.Series() && v.Patch >= tried.since.Patch {
 			return tried.series
 		}
 	}
@@ -43,7 +45,7 @@ func (s series) String() string {
 	var names []string
 	for _, tried := range triedSeries {
 		if s&tried.series != 0 {
-			names = append(names, tried.name)
+			names = append(names, tried.since.Series().String())
 		}
 	}
 	return strings.Join(names, ", ")

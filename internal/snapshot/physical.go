@@ -10,7 +10,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -192,10 +191,4 @@ func (c Chunk) CheckFileBytes(plain []byte) error {
 		return fmt.Errorf("%s: %w: it holds %d bytes of the file, not %d", c.Ref, ErrDamaged, len(plain), c.Raw)
 	}
 	return nil
-}
-
-// Series returns the release series of a MySQL version, such as 8.4 of 8.4.6-log. A physical base starts only within its series.
-func Series(version string) string {
-	parts := strings.SplitN(version, ".", 3)
-	return strings.Join(parts[:min(2, len(parts))], ".")
 }

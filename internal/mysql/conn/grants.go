@@ -1,7 +1,6 @@
 package conn
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Accounts are failoverd's accounts on every server: Probe reads the status, Control changes the server, and replicas use Replication.
@@ -43,53 +43,44 @@ func GrantsBefore82(c Accounts) []string {
 	return []string{"GRANT SET_USER_ID ON *.* TO " + Grantee(c.Control)}
 }
 
-// series is a MySQL release series, such as 8.4.
-type series struct{ major, minor int }
-
 // privilegeSeries maps each version-dependent privilege to the release series that added or removed it.
-var privilegeSeries = map[string]struct{ since, until series }{
-	"SET_USER_ID":               {until: series{8, 2}},
-	"SET_ANY_DEFINER":           {since: series{8, 2}},
-	"ALLOW_NONEXISTENT_DEFINER": {since: series{8, 2}},
-	"TRANSACTION_GTID_TAG":      {since: series{8, 3}},
+var privilegeSeries = map[string]struct{ since, until topology.Series }{
+	"SET_USER_ID":               {until: topology.Series{Major: 8, Minor: 2}},
+	"SET_ANY_DEFINER":           {since: topology.Series{Major: 8, Minor: 2}},
+	"ALLOW_NONEXISTENT_DEFINER": {since: topology.Series{Major: 8, Minor: 2}},
+	"TRANSACTION_GTID_TAG":      {since: topology.Series{Major: 8, Minor: 3}},
 }
 
 // PrivilegesAt filters privileges down to those that exist in this MySQL version.
 func PrivilegesAt(version string, privileges []string) []string {
 	var out []string
+	series := topology.SeriesOf(version)
 	for _, p := range privileges {
 		at := privilegeSeries[p]
-		if atLeast(version, at.since) && (at.until == series{} || !atLeast(version, at.until)) {
+		if series.Compare(at.since) >= 0 && (at.until == topology.Series{} || series.Compare(at.until) < 0) {
 			out = append(out, p)
 		}
 	}
 	return out
 }
 
-// atLeast reports whether version, a result of VERSION(), belongs to series s or a later one.
-func atLeast(version string, s series) bool {
-	var major, minor int
-	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor) // what cannot be read is old
-	return major > s.major || major == s.major && minor >= s.minor
-}
-
 // portablePrivilegeList returns a privilege list for GRANT that every supported MySQL version accepts.
 // It puts newer privileges in versioned comments, and omits those that a later version removed.
 func portablePrivilegeList(privileges []string) string {
 	var always []string
-	later := map[series][]string{}
+	later := map[topology.Series][]string{}
 	for _, p := range privileges {
 		switch at := privilegeSeries[p]; {
-		case at.until != series{}:
-		case at.since != series{}:
+		case at.until != topology.Series{}:
+		case at.since != topology.Series{}:
 			later[at.since] = append(later[at.since], p)
 		default:
 			always = append(always, p)
 		}
 	}
 	out := strings.Join(always, ", ")
-	for _, since := range slices.SortedFunc(maps.Keys(later), func(a, b series) int { return cmp.Or(a.major-b.major, a.minor-b.minor) }) {
-		out += fmt.Sprintf(" /*!%d%02d00 , %s */", since.major, since.minor, strings.Join(later[since], ", "))
+	for _, since := range slices.SortedFunc(maps.Keys(later), topology.Series.Compare) {
+		out += fmt.Sprintf(" /*!%d%02d00 , %s */", since.Major, since.Minor, strings.Join(later[since], ", "))
 	}
 	return out
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 var accounts = Accounts{Probe: Account{User: "probe"}, Control: Account{User: "control"}, Replication: Account{User: "replication"}}
@@ -28,15 +30,12 @@ var staticPrivileges = []string{"RELOAD", "EVENT", "REFERENCES", "REPLICATION CL
 // knownAt is the list of one series.
 func knownAt(version string) []string {
 	out := slices.Concat(staticPrivileges, dynamicPrivileges["8.0"])
-	for _, later := range []struct {
-		name string
-		at   series
-	}{{"8.2", series{8, 2}}, {"8.3", series{8, 3}}} {
-		if atLeast(version, later.at) {
-			out = append(out, dynamicPrivileges[later.name]...)
+	for _, later := range []string{"8.2", "8.3"} {
+		if topology.SeriesOf(version).Compare(topology.SeriesOf(later)) >= 0 {
+			out = append(out, dynamicPrivileges[later]...)
 		}
 	}
-	if atLeast(version, series{8, 4}) {
+	if topology.ParseVersion(version).AtLeast(8, 4, 0) {
 		out = slices.DeleteFunc(out, func(p string) bool { return p == "SET_USER_ID" })
 	}
 	return out
@@ -64,7 +63,7 @@ func asReadBy(t *testing.T, version, statement string) string {
 func TestGrantsNameOnlyPrivilegesThatExist(t *testing.T) {
 	for _, version := range []string{"8.0.34", "8.1.0", "8.2.0", "8.3.0", "8.4.6", "9.0.1", "9.7.4", "26.1.0"} {
 		statements := Grants(accounts)
-		if !atLeast(version, series{8, 2}) {
+		if !topology.ParseVersion(version).AtLeast(8, 2, 0) {
 			statements = append(statements, GrantsBefore82(accounts)...)
 		}
 		granted := map[string][]string{}

@@ -50,7 +50,7 @@ func examine(ctx context.Context, at position, c mysql.Credentials) Examination 
 		x.add(unreachableFinding(at, contact, err, c.Probe))
 		return x
 	}
-	if !versionSupported(version) {
+	if !topology.SupportedVersion(version) {
 		x.add(at.unmet("version", version))
 		return x
 	}

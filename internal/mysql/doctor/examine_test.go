@@ -211,15 +211,6 @@ func TestDiscoverWalksTheWholeChainFromAnyServer(t *testing.T) {
 	assert.Equal(t, Fail, finding(t, findings, "", "one-master").Level)
 }
 
-func TestVersionsBefore8_0_26AndMariaDBAreRefused(t *testing.T) {
-	for version, want := range map[string]bool{
-		"9.7.4-2": true, "8.0.26": true, "8.0.25": false, "8.4.0-debug": true, "5.7.44-log": false, "26.1.0": true,
-		"10.11.14-MariaDB-0+deb12u2": false, "5.5.5-10.11.4-MariaDB": false, "": false, "unknown": false,
-	} {
-		assert.Equal(t, want, versionSupported(version), version)
-	}
-}
-
 func TestDoctorTellsWhatAServerLeavesOut(t *testing.T) {
 	a, ctx := mysqltest.Filtering(t), t.Context()
 	findings := Examine(ctx, topology.Server{Name: "a", Host: a.Host, Port: a.Port}, credentials).Findings

@@ -164,15 +164,3 @@ func (e *serverState) checkPreparedXA(name string) Finding {
 	}
 	return e.place.unmet(name, fmt.Sprintf("%d prepared, such as %s", len(e.PreparedXA), e.PreparedXA[0]))
 }
-
-// versionSupported reports whether version is MySQL 8.0.26 or later, including 26.x, which follows 9.7. It rejects MariaDB.
-func versionSupported(version string) bool {
-	if strings.Contains(strings.ToLower(version), "mariadb") {
-		return false
-	}
-	var major, minor, patch int
-	if _, err := fmt.Sscanf(version, "%d.%d.%d", &major, &minor, &patch); err != nil {
-		return false
-	}
-	return major > 8 || major == 8 && (minor > 0 || patch >= 26)
-}

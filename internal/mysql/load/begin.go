@@ -5,14 +5,13 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Begin implements restore.Target. While the server is filled, only accounts that may
@@ -190,34 +189,17 @@ func Unfinished(ctx context.Context, cfg mysql.Config) (id string, err error) {
 // versionFits refuses what is older than the server that the snapshot was taken
 // from: it may not know what is in it. Patch levels of a line are alike.
 func versionFits(target, source string) error {
-	if strings.Contains(target, "MariaDB") {
+	switch have, want := topology.ParseVersion(target), topology.ParseVersion(source); {
+	case topology.IsMariaDB(target):
 		return fmt.Errorf("it is %s, not MySQL", target)
-	}
-	have, err := lineOf(target)
-	if err != nil {
-		return err
-	}
-	want, err := lineOf(source)
-	if err != nil {
-		return fmt.Errorf("the snapshot: %w", err)
-	}
-	if slices.Compare(have, want) < 0 {
+	case !have.Known():
+		return fmt.Errorf("version %q is not like 9.7.4", target)
+	case !want.Known():
+		return fmt.Errorf("the snapshot: version %q is not like 9.7.4", source)
+	case have.Series().Compare(want.Series()) < 0:
 		return fmt.Errorf("it is MySQL %s, the snapshot is of %s: use a server that is at least as new", target, source)
 	}
 	return nil
-}
-
-func lineOf(version string) ([]int, error) {
-	parts := strings.SplitN(version, ".", 3)
-	var line []int
-	for _, p := range parts[:min(2, len(parts))] {
-		n, err := strconv.Atoi(p)
-		if err != nil {
-			return nil, fmt.Errorf("version %q is not like 9.7.4", version)
-		}
-		line = append(line, n)
-	}
-	return line, nil
 }
 
 // letIn opens the server for accounts that may write under read_only, until closeAgain.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Facts are what the server says about itself.
@@ -106,16 +108,11 @@ func (f Facts) Contents(users []string) string {
 	return strings.Join(parts, " and ")
 }
 
-// atLeast reports whether the server's version is this one or a later one.
-func (f Facts) atLeast(major, minor, patch int) bool {
-	have := make([]int, 3)
-	_, _ = fmt.Sscanf(f.Variables["version"], "%d.%d.%d", &have[0], &have[1], &have[2]) // what cannot be read is old
-	return slices.Compare(have, []int{major, minor, patch}) >= 0
-}
+func (f Facts) version() topology.Version { return topology.ParseVersion(f.Variables["version"]) }
 
 // Unsupported says why failoverd cannot work with this version of the server. It is empty if it can.
 func (f Facts) Unsupported() string {
-	if version := f.Variables["version"]; !f.atLeast(8, 0, 26) || strings.Contains(version, "MariaDB") {
+	if version := f.Variables["version"]; !topology.SupportedVersion(version) {
 		return "this server runs " + version + ", and failoverd needs MySQL 8.0.26 or later"
 	}
 	return ""

@@ -14,7 +14,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // donor is what is known of the server that is to be cloned.
@@ -118,7 +118,7 @@ func (c Cloner) objection(d donor, version string, free int64) error {
 	case d.variables["gtid_mode"] != "ON":
 		return fmt.Errorf("server %s has gtid_mode %s: without GTIDs a base's place in the history is not known", c.Donor.Addr,
 			d.variables["gtid_mode"])
-	case snapshot.Series(d.variables["version"]) != snapshot.Series(version):
+	case topology.SeriesOf(d.variables["version"]) != topology.SeriesOf(version):
 		return fmt.Errorf("server %s has MySQL %s, and the mysqld here is %s: name one of the server's version in base.mysqld", c.Donor.Addr,
 			d.variables["version"], version)
 	case free < need:

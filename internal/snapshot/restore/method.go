@@ -97,11 +97,11 @@ func PlanNew(ctx context.Context, repository *snapshot.Repository, w Wanted, met
 	}
 	logical, logicalErr := Choose(ctx, repository, w)
 	w.Fits = func(m snapshot.Manifest) bool {
-		return m.Physical && snapshot.Series(m.Version) == snapshot.Series(version)
+		return m.Physical && topology.SeriesOf(m.Version) == topology.SeriesOf(version)
 	}
 	base, baseErr := Choose(ctx, repository, w)
 	if errors.Is(baseErr, snapshot.ErrNoSnapshot) {
-		baseErr = fmt.Errorf("there is none of MySQL %s, which the mysqld here needs, before the wanted point", snapshot.Series(version))
+		baseErr = fmt.Errorf("there is none of MySQL %s, which the mysqld here needs, before the wanted point", topology.SeriesOf(version))
 	}
 	l, b := logical.option(logicalErr, on.Processors), base.option(baseErr, on.Processors)
 	b.drifted = slices.ContainsFunc(held, func(h snapshot.StoredSnapshot) bool {
@@ -126,7 +126,7 @@ func checkNamed(m snapshot.Manifest, method Method, version string) error {
 		return fmt.Errorf("%s is a physical base: %w", m.ID, ErrMethod)
 	case m.Logical() && method == Physical:
 		return fmt.Errorf("%s is a logical snapshot: %w", m.ID, ErrMethod)
-	case m.Physical && snapshot.Series(m.Version) != snapshot.Series(version):
+	case m.Physical && topology.SeriesOf(m.Version) != topology.SeriesOf(version):
 		return fmt.Errorf("%s is a physical base of MySQL %s, and the mysqld here is %s: %w", m.ID, m.Version, version, ErrMethod)
 	}
 	return nil

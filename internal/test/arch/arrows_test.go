@@ -63,7 +63,7 @@ var arrows = map[string][]string{
 	"mysql/conn":   {"topology", "promote", "mysql/sqltext"},
 	"mysql/doctor": {"topology", "mysql", "mysql/conn", "mysql/sqltext"},
 	"object/s3":    {"object", "host/owned"},
-	"mysql/local":  {"mysql/conn", "mysql/sqltext"},
+	"mysql/local":  {"topology", "mysql/conn", "mysql/sqltext"},
 	// They read and write whole servers for copies of them.
 	"mysql/variables": {"mysql/conn", "mysql/sqltext"},
 	"mysql/jsondoc":   {},

@@ -1,0 +1,25 @@
+package topology
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestVersionsBefore8_0_26AndMariaDBAreRefused(t *testing.T) {
+	for version, want := range map[string]bool{
+		"9.7.4-2": true, "8.0.26": true, "8.0.25": false, "8.4.0-debug": true, "5.7.44-log": false, "26.1.0": true,
+		"10.11.14-MariaDB-0+deb12u2": false, "5.5.5-10.11.4-MariaDB": false, "": false, "unknown": false,
+	} {
+		assert.Equal(t, want, SupportedVersion(version), version)
+	}
+}
+
+func TestVersionsCompareAsNumbers(t *testing.T) {
+	assert.Equal(t, Version{8, 0, 45}, ParseVersion("8.0.45-0ubuntu0.24.04.1"))
+	assert.False(t, ParseVersion("unknown").Known())
+	assert.Equal(t, "8.4", SeriesOf("8.4.6-log").String())
+	assert.Positive(t, SeriesOf("26.1.0").Compare(SeriesOf("9.7.4")))
+	assert.Positive(t, SeriesOf("8.10.0").Compare(SeriesOf("8.4.11")))
+	assert.Zero(t, SeriesOf("8.4.0").Compare(SeriesOf("8.4.11")))
+}
