@@ -30,27 +30,21 @@ var errDefinition = errors.New("statement is not laid out as SHOW CREATE TABLE d
 func parseDefinition(create string) (definition, error) {
 	var d definition
 	start, depth := 0, 0
-	for i := 0; i < len(create); i++ {
-		switch create[i] {
-		case '`', '\'', '"':
-			end := quotedEnd(create, i)
-			if end < 0 {
-				return d, errDefinition
-			}
-			i = end - 1
-		case '(':
+	for t := range sqltext.Scan(create, sqltext.Mode{}) {
+		switch i := t.At; t.Text {
+		case "(":
 			if depth++; depth == 1 && d.head == "" {
 				if i == 0 {
 					return d, errDefinition
 				}
 				d.head, start = create[:i-1], i+1
 			}
-		case ',':
+		case ",":
 			if depth == 1 {
 				d.items = append(d.items, strings.TrimPrefix(create[start:i], "\n  "))
 				start = i + 1
 			}
-		case ')':
+		case ")":
 			if depth--; depth == 0 {
 				d.items = append(d.items, strings.TrimSuffix(strings.TrimPrefix(create[start:i], "\n  "), "\n"))
 				d.tail = create[i+1:]
@@ -64,21 +58,14 @@ func parseDefinition(create string) (definition, error) {
 	return d, errDefinition
 }
 
-// quotedEnd is where what begins at start with a quote ends, or -1. A quote is
-// doubled in every kind; in strings a backslash guards the next byte as well.
-func quotedEnd(text string, start int) int {
-	quote := text[start]
-	for i := start + 1; i < len(text); i++ {
-		switch {
-		case text[i] == '\\' && quote != '`':
-			i++
-		case text[i] == quote && i+1 < len(text) && text[i+1] == quote:
-			i++
-		case text[i] == quote:
-			return i + 1
+// firstToken is the token that a text begins with, as it is written.
+func firstToken(text string) string {
+	for t := range sqltext.Scan(text, sqltext.Mode{}) {
+		if t.Kind != sqltext.Unclear {
+			return t.Text
 		}
 	}
-	return -1
+	return ""
 }
 
 func (d definition) String() string {
@@ -140,9 +127,7 @@ func (d definition) inheriting() definition {
 func keyName(item string) string {
 	for _, kind := range []string{"KEY ", "UNIQUE KEY ", "FULLTEXT KEY ", "SPATIAL KEY "} {
 		if rest, ok := strings.CutPrefix(item, kind); ok && strings.HasPrefix(rest, "`") {
-			if end := quotedEnd(rest, 0); end > 0 {
-				return rest[:end]
-			}
+			return firstToken(rest)
 		}
 	}
 	return ""
@@ -152,12 +137,8 @@ func isFulltext(item string) bool { return strings.HasPrefix(item, "FULLTEXT KEY
 
 // isForeignKey says whether the item is CONSTRAINT `name` FOREIGN KEY ….
 func isForeignKey(item string) bool {
-	rest, ok := strings.CutPrefix(item, "CONSTRAINT ")
-	if !ok || !strings.HasPrefix(rest, "`") {
-		return false
-	}
-	end := quotedEnd(rest, 0)
-	return end > 0 && strings.HasPrefix(rest[end:], " FOREIGN KEY ")
+	head := sqltext.Head(item, sqltext.Mode{}, 4)
+	return len(head) == 4 && head[0].Is("CONSTRAINT") && sqltext.Begins(head[2:], "FOREIGN KEY")
 }
 
 // deferrable are the keys that may be made when the rows are in: all but the one
@@ -166,11 +147,8 @@ func isForeignKey(item string) bool {
 func (d definition) deferrable(t snapshot.Table) []string {
 	counted := ""
 	for _, item := range d.items {
-		if strings.HasPrefix(item, "`") {
-			end := quotedEnd(item, 0)
-			if end > 0 && indexUnquoted(item, " AUTO_INCREMENT") >= 0 {
-				counted = item[:end]
-			}
+		if strings.HasPrefix(item, "`") && indexUnquoted(item, " AUTO_INCREMENT") >= 0 {
+			counted = firstToken(item)
 		}
 	}
 	var keys []string
@@ -189,19 +167,21 @@ func (d definition) deferrable(t snapshot.Table) []string {
 
 // indexUnquoted is where the first sought begins that is in no name and no string, or -1.
 func indexUnquoted(text, sought string) int {
-	for i := 0; i < len(text); i++ {
-		if strings.HasPrefix(text[i:], sought) {
-			return i
+	at := strings.Index(text, sought)
+	for t := range sqltext.Scan(text, sqltext.Mode{}) {
+		if at <= t.At {
+			break
 		}
-		if c := text[i]; c == '`' || c == '\'' || c == '"' {
-			end := quotedEnd(text, i)
-			if end < 0 {
-				return -1
+		if at < t.End() && (t.Kind == sqltext.QuotedName || t.Kind == sqltext.Literal) {
+			if at = strings.Index(text[t.End():], sought); at >= 0 {
+				at += t.End()
 			}
-			i = end - 1
 		}
 	}
-	return -1
+	return at
 }
 
 func quoteID(t snapshot.TableID) string { return sqltext.Identifier(t.Database, t.Name) }
+
+// quotedEnd is where what begins at start with a quote ends.
+func quotedEnd(text string, start int) int { return start + len(firstToken(text[start:])) }

@@ -45,19 +45,14 @@ func splitGrant(statement string) []string {
 func splitList(list string) []string {
 	var out []string
 	start, depth := 0, 0
-	for i := 0; i < len(list); i++ {
-		switch list[i] {
-		case '`', '\'':
-			i = max(i, quotedEnd(list, i)-1)
-		case '(':
+	for t := range sqltext.Scan(list, sqltext.Mode{}) {
+		switch {
+		case t.Is("("):
 			depth++
-		case ')':
+		case t.Is(")"):
 			depth--
-		case ',':
-			if depth == 0 {
-				out = append(out, strings.TrimSpace(list[start:i]))
-				start = i + 1
-			}
+		case t.Is(",") && depth == 0:
+			out, start = append(out, strings.TrimSpace(list[start:t.At])), t.End()
 		}
 	}
 	return append(out, strings.TrimSpace(list[start:]))

@@ -169,23 +169,24 @@ func (w *scriptWriter) views(views []snapshot.Object) {
 	}
 }
 
-// inView matches a string, or a name with what is before it. The server prints a view's text with every name quoted, a table
-// with its database and a column with its table.
-var inView = regexp.MustCompile(`(?s)'(?:[^'\\]|\\.)*'|((?:from|join) \(*)?(` + quotedName + `)(?:\.(` + quotedName + `))?(?:\.(` +
-	quotedName + `))?`)
-
 const quotedName = "`(?:[^`]|``)*`"
 
 // namesIn returns the tables and views that a view reads, and the quoted names of the columns that it reads of any of them.
+// The server prints a view's text with every name quoted, a table with its database and a column with its table.
 func namesIn(create string) (tables []snapshot.TableID, columns []string) {
-	for _, m := range inView.FindAllStringSubmatch(create, -1) {
-		switch {
-		case m[3] == "":
-		case m[1] != "" && m[4] == "":
-			tables = append(tables, snapshot.TableID{Database: sqltext.Name(m[2]), Name: sqltext.Name(m[3])})
-		default:
-			columns = append(columns, cmp.Or(m[4], m[3]))
+	tokens, _ := sqltext.Tokens(create, sqltext.Mode{})
+	for i, afterFrom := 0, false; i < len(tokens); i++ {
+		first := i
+		for i+2 < len(tokens) && tokens[i+1].Is(".") && tokens[i+2].Kind == sqltext.QuotedName {
+			i += 2
 		}
+		switch {
+		case i == first+2 && afterFrom:
+			tables = append(tables, snapshot.TableID{Database: tokens[first].Name(), Name: tokens[i].Name()})
+		case i > first:
+			columns = append(columns, tokens[i].Text)
+		}
+		afterFrom = tokens[i].Is("FROM", "JOIN", "STRAIGHT_JOIN") || afterFrom && tokens[i].Is("(")
 	}
 	return tables, columns
 }
