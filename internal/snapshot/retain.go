@@ -9,9 +9,9 @@ import (
 // Retention is how long snapshots are kept, by their age: all of them, then the first of
 // each hour, then the first of each day (UTC).
 type Retention struct {
-	All    time.Duration
-	Hourly time.Duration
-	Daily  time.Duration
+	All    time.Duration `json:"allNs"`
+	Hourly time.Duration `json:"hourlyNs"`
+	Daily  time.Duration `json:"dailyNs"`
 }
 
 // DefaultRetention keeps all for a day, hourly ones for a week, daily ones for a month.

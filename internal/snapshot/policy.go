@@ -1,0 +1,131 @@
+package snapshot
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/object"
+)
+
+// Policy governs the backups of a product. Each of their stores has a copy, so that it outlives the dump host. It is not encrypted,
+// and holds no secret and no path of one.
+type Policy struct {
+	// Retention is nil while it is not known. Nothing expires then.
+	Retention *Retention `json:"retention,omitempty"`
+	// Recipients are the age public keys for which backups are encrypted. Plain says that a person has ended the encryption.
+	Recipients []string `json:"recipients,omitempty"`
+	Plain      bool     `json:"plain,omitempty"`
+	// Stores are all stores of the backups, the preferred one first.
+	Stores []PolicyStore `json:"stores,omitempty"`
+	// Here is the URL of the store in which this copy lies, as its writer knew it.
+	Here string `json:"here,omitempty"`
+	// Changed is when the policy last changed, and Weakened when a person last gave a part of it up.
+	Changed  time.Time `json:"changed"`
+	Weakened time.Time `json:"weakened,omitzero"`
+}
+
+// PolicyStore is a store of the backups, without its credentials.
+type PolicyStore struct {
+	Name string     `json:"name"`
+	URL  string     `json:"url"`
+	Lock ObjectLock `json:"objectLock,omitzero"`
+}
+
+// ObjectLock is the S3 object lock that backups get in a store. The zero value locks nothing.
+type ObjectLock struct {
+	Mode string `json:"mode"` // "compliance" or "governance"
+	Days int    `json:"days"`
+}
+
+// policyFormat is the version of the policy's objects. A reader refuses a higher one.
+const policyFormat = 1
+
+// summed is the stored form of an object that is overwritten. No manifest has its checksum, so it carries its own.
+type summed struct {
+	Format  int             `json:"format"`
+	SHA256  string          `json:"sha256"` // of Content in its compact form, hexadecimal
+	Content json.RawMessage `json:"content"`
+}
+
+// PolicyKey is the key of a product's Policy. Releases up to 0.3.0 leave it alone.
+func PolicyKey(product string) string { return Prefix(product) + "policy.json" }
+
+// ReadPolicy reads one store's copy of the policy. The error names the object. It is ErrDamaged, or object.ErrNotFound if there is
+// none: releases up to 0.3.0 wrote none, and their backups may be encrypted all the same (see FindPolicy).
+func ReadPolicy(ctx context.Context, store object.Store, product string) (Policy, error) {
+	return getSummed[Policy](ctx, store, PolicyKey(product))
+}
+
+// WritePolicy replaces one store's copy of the policy.
+func WritePolicy(ctx context.Context, store object.Store, product string, p Policy) error {
+	return putSummed(ctx, store, PolicyKey(product), p)
+}
+
+// FoundPolicy is what one store says about the policy of its backups.
+type FoundPolicy struct {
+	// Policy is nil if the store has none that can be read.
+	Policy *Policy
+	// Err says why it is not known what the store holds. It is ErrDamaged for a damaged policy.
+	Err error
+	// Newest is the name of the newest snapshot, empty without one, and Encrypted says whether it is.
+	Newest    string
+	Encrypted bool
+}
+
+// FindPolicy reads a store's policy, and whether its newest snapshot is encrypted. It needs no identity.
+func FindPolicy(ctx context.Context, store object.Store, product string) (found FoundPolicy) {
+	switch p, err := ReadPolicy(ctx, store, product); {
+	case err == nil:
+		found.Policy = &p
+	case errors.Is(err, ErrDamaged):
+		found.Err = err
+	case !errors.Is(err, object.ErrNotFound):
+		return FoundPolicy{Err: err}
+	}
+	ids, _, err := listIDs(ctx, store, product)
+	if err == nil && len(ids) > 0 {
+		var head []byte
+		if head, err = store.GetRange(ctx, ManifestKey(product, ids[len(ids)-1]), 0, int64(len(ageMagic))); err == nil {
+			found.Newest = ids[len(ids)-1]
+			found.Encrypted = bytes.HasPrefix(head, []byte(outlineMagic)) || bytes.HasPrefix(head, []byte(ageMagic))
+		}
+	}
+	found.Err = errors.Join(found.Err, err)
+	return found
+}
+
+func putSummed[T Policy](ctx context.Context, store object.Store, key string, content T) error {
+	compact, err := json.Marshal(content)
+	if err != nil {
+		return err
+	}
+	sum := sha256.Sum256(compact)
+	body, err := json.MarshalIndent(summed{Format: policyFormat, SHA256: hex.EncodeToString(sum[:]), Content: compact}, "", " ")
+	if err == nil {
+		_, err = store.Put(ctx, key, append(body, '\n'), object.Always)
+	}
+	return err
+}
+
+func getSummed[T Policy](ctx context.Context, store object.Store, key string) (content T, err error) {
+	stored, err := store.Get(ctx, key)
+	if err != nil {
+		return content, err
+	}
+	var s summed
+	var compact bytes.Buffer
+	parsed := json.Unmarshal(stored.Body, &s) == nil && json.Compact(&compact, s.Content) == nil
+	switch sum := sha256.Sum256(compact.Bytes()); {
+	case parsed && s.Format > policyFormat:
+		return content, fmt.Errorf("%s has format %d, and this failoverd knows %d: use a newer one", key, s.Format, policyFormat)
+	case !parsed || s.SHA256 != hex.EncodeToString(sum[:]) || json.Unmarshal(s.Content, &content) != nil:
+		return content, fmt.Errorf("%s: %w", key, ErrDamaged)
+	}
+	return content, nil
+}
