@@ -75,7 +75,7 @@ func (p *partFlags) parse() (err error) {
 		return fmt.Errorf("--as %q is neither a table's name nor database.table", p.as)
 	case max(utf8.RuneCountInString(p.As.Database), utf8.RuneCountInString(p.As.Name)) > maxName:
 		return fmt.Errorf("--as %q is longer than %d characters", p.as, maxName)
-	case slices.Contains(p.Tables, p.As) || slices.Contains(p.Databases, p.as):
+	case p.IsOwnCopy():
 		return fmt.Errorf("--as %q is the name that it has: leave --as out", p.as)
 	}
 	return nil
@@ -84,6 +84,9 @@ func (p *partFlags) parse() (err error) {
 // restorePart restores the part into the server of --into or --new.
 func (c *cli) restorePart(ctx context.Context, choice restore.Choice, r restoreFlags, o restore.Options, warn func(snapshot.Note)) (
 	restore.Result, error) {
+	if r.output != asTable { // the document comes only at the end
+		warn = func(n snapshot.Note) { fmt.Fprintf(c.err, "note: %s\n", visible(n.Text)) }
+	}
 	part := dump.PartRestore{Part: r.part.Selection, TempDir: r.part.tempDir, Mysqld: r.mysqld, Warn: warn}
 	if r.dir != "" {
 		return part.New(ctx, r.dir, choice, o)
@@ -106,7 +109,7 @@ func explainPartError(ctx context.Context, err error, product string, r restoreF
 	switch {
 	case ctx.Err() != nil:
 		e.code, e.message, e.hint = exitUnknown, "interrupted", "run the same command again"
-	case isThere && r.part.Renames():
+	case isThere && r.part.Renames(), errors.Is(err, restore.ErrOwnCopy):
 		e.hint = "nothing was changed. Give --as a name that is free"
 	case isThere:
 		e.hint = fmt.Sprintf("nothing was changed. --replace puts the restored table in its place and keeps the present one under another "+

@@ -22,7 +22,7 @@ type PartRestore struct {
 	Part    restore.Selection
 	TempDir string              // holds the temporary server of a replay; the system's temporary directory when empty
 	Mysqld  string              // the program to start, empty for the default
-	Warn    func(snapshot.Note) // is told at once what the restore waits for; may be nil
+	Warn    func(snapshot.Note) // is told what will not come back, before any change, and what the restore waits for; may be nil
 }
 
 // Into restores the part into the running server at cfg.
@@ -34,6 +34,13 @@ func (p PartRestore) Into(ctx context.Context, cfg mysql.Config, choice restore.
 
 func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, dir string, choice restore.Choice, o restore.Options) (
 	result restore.Result, err error) {
+	schema, err := choice.Schema(ctx)
+	if err != nil {
+		return result, err
+	}
+	if p.Part = p.Part.Folded(schema.Settings); p.Part.IsOwnCopy() {
+		return result, restore.ErrOwnCopy
+	}
 	target, finished, err := load.OpenLive(ctx, cfg, load.Options{Workers: o.Workers, Tell: p.Warn}, p.Part)
 	if err != nil {
 		return result, err

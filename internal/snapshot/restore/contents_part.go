@@ -11,7 +11,7 @@ import (
 // Part returns the contents with only these tables and their triggers, and these databases with all that is in them. It
 // fails if the snapshot lacks one.
 func (c Contents) Part(tables []snapshot.TableID, databases []string) (Contents, error) {
-	part := Selection{Tables: tables, Databases: databases}
+	part := Selection{Tables: tables, Databases: databases}.Folded(c.Job.Schema.Settings)
 	if err := part.reduce(&c.Job); err != nil {
 		return c, err
 	}

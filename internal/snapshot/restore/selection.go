@@ -1,12 +1,13 @@
 package restore
 
 import (
+	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
 // Selection is a part of a backup: single tables and whole databases, and where they go. The zero value selects nothing.
@@ -40,6 +41,33 @@ func (s Selection) Destination(id snapshot.TableID) snapshot.TableID {
 	}
 	return id
 }
+
+// Folded returns the selection with its names as a server with these settings keeps them: in lower case under
+// lower_case_table_names=1, however people and statements spell them.
+func (s Selection) Folded(settings map[string]string) Selection {
+	if settings["lower_case_table_names"] != "1" {
+		return s
+	}
+	lower := func(id snapshot.TableID) snapshot.TableID {
+		return snapshot.TableID{Database: strings.ToLower(id.Database), Name: strings.ToLower(id.Name)}
+	}
+	folded := Selection{As: lower(s.As), Replace: s.Replace}
+	for _, id := range s.Tables {
+		folded.Tables = append(folded.Tables, lower(id))
+	}
+	for _, name := range s.Databases {
+		folded.Databases = append(folded.Databases, strings.ToLower(name))
+	}
+	return folded
+}
+
+// IsOwnCopy reports whether As is the name that the part has.
+func (s Selection) IsOwnCopy() bool {
+	return s.Renames() && (slices.Contains(s.Tables, s.As) || slices.Contains(s.Databases, s.As.Database))
+}
+
+// ErrOwnCopy means that a copy was asked for under the original's name, in other letters.
+var ErrOwnCopy = errors.New("the copy's name is that of the original, for lower_case_table_names is 1")
 
 // MissingError means that a selected table or database is not in the backup at the wanted point.
 type MissingError struct{ Kind, Name string }
@@ -79,6 +107,9 @@ func (s Selection) reduce(job *Job) error {
 			part.Objects = append(part.Objects, o)
 		}
 	}
+	for _, a := range all.Accounts {
+		job.Grants = append(job.Grants, a.Grants...)
+	}
 	job.Single, job.Schema = true, part
 	return nil
 }
@@ -88,9 +119,6 @@ func (s Selection) reaches(database string) bool {
 	return slices.Contains(s.Databases, database) ||
 		slices.ContainsFunc(s.Tables, func(id snapshot.TableID) bool { return id.Database == database })
 }
-
-// references finds the parent of a foreign key in SHOW CREATE TABLE. A match in a comment does no harm: it adds a table.
-var references = regexp.MustCompile(" REFERENCES (?:`((?:[^`]|``)+)`\\.)?`((?:[^`]|``)+)` \\(")
 
 // withAncestors returns the selected tables and all that their foreign keys lead to, directly or not. A replay of the
 // selected tables needs these: it checks rows against them, and before MySQL 9.6 their changes cascade without being logged.
@@ -105,14 +133,10 @@ func (s Selection) withAncestors(tables []snapshot.Table) []snapshot.Table {
 		}
 	}
 	for i := 0; i < len(found); i++ {
-		for _, m := range references.FindAllStringSubmatch(found[i].Create, -1) {
-			id := snapshot.TableID{Database: found[i].Database, Name: strings.ReplaceAll(m[2], "``", "`")}
-			if m[1] != "" {
-				id.Database = strings.ReplaceAll(m[1], "``", "`")
-			}
-			if parent, there := left[id]; there {
+		for _, k := range cascade.KeysOf(found[i].ID(), found[i].Create) {
+			if parent, there := left[k.Parent]; there {
 				found = append(found, parent)
-				delete(left, id)
+				delete(left, k.Parent)
 			}
 		}
 	}

@@ -45,6 +45,8 @@ type Job struct {
 	Single bool
 	// Others are the backup's tables that a Single job leaves out.
 	Others []snapshot.Table
+	// Grants are the GRANT statements of the accounts that a Single job leaves out.
+	Grants []string
 	// WithoutAccounts means that the accounts are left out, so that the server's own are not worth a note.
 	WithoutAccounts bool
 	// At is the time of the snapshot. Objects are created with the session's clock set to it.
