@@ -32,7 +32,10 @@ func load(path string, c file) (warnings []error, err error) {
 	if warnings, err = source.Decode(c); err != nil {
 		return nil, err
 	}
-	dir := filepath.Dir(path)
+	dir, err := filepath.Abs(filepath.Dir(path)) // mysqld gets some of the paths, and runs in another directory
+	if err != nil {
+		return nil, fmt.Errorf("configuration: %w", err)
+	}
 	for _, p := range c.paths() {
 		if *p != "" && !filepath.IsAbs(*p) {
 			*p = filepath.Join(dir, *p)
