@@ -5,33 +5,20 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/deploy"
+	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 )
 
-// member is what a server needs besides to take part in a chain, as in deploy/my.cnf.
-const member = `relay_log=relay
-replica_parallel_workers=32
-loose_binlog_transaction_dependency_tracking=WRITESET
-relay_log_recovery=OFF
-replica_net_timeout=4
-max_connect_errors=1000000
-plugin_load_add=rpl_semi_sync_source=semisync_source.so
-plugin_load_add=rpl_semi_sync_replica=semisync_replica.so
-plugin_load_add=clone=mysql_clone.so
-loose_rpl_semi_sync_source_enabled=OFF
-loose_rpl_semi_sync_replica_enabled=OFF
-loose_rpl_semi_sync_source_timeout=1000000000
-loose_rpl_semi_sync_source_wait_point=AFTER_SYNC
-loose_rpl_semi_sync_source_wait_no_replica=ON
-loose_rpl_semi_sync_source_wait_for_replica_count=1
-`
+// ofOneHost lists the settings of deploy/my.cnf whose values there are examples.
+var ofOneHost = []string{"server_id", "report_host", "bind_address"}
 
 var plainValue = regexp.MustCompile(`^[A-Za-z0-9_,.+:-]*$`)
 
-// configText is my.cnf: a server that boots closed, is durable, writes a binary log
-// with GTIDs, and listens on loopback only.
+// configText is my.cnf: the settings of deploy/my.cnf for a server that listens on loopback only, and then the source's.
 func configText(in install, dir string, port int, id uint32, settings map[string]string) (string, error) {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
@@ -54,9 +41,12 @@ func configText(in install, dir string, port int, id uint32, settings map[string
 	line("log_error=%s", filepath.Join(dir, "error.log"))
 	line("secure_file_priv=NULL")
 	line("bind_address=127.0.0.1\nport=%d\nmysqlx=OFF\nserver_id=%d", port, id)
-	line("gtid_mode=ON\nenforce_gtid_consistency=ON\nlog_bin=binlog\nlog_replica_updates=ON\nbinlog_format=ROW\nbinlog_row_metadata=FULL")
-	line("super_read_only=ON\nread_only=ON\nsync_binlog=1\ninnodb_flush_log_at_trx_commit=1\nskip_replica_start=ON")
-	b.WriteString(member)
+	line("skip_replica_start=ON")
+	for _, s := range local.ParseSettings(deploy.MyCnf) {
+		if !slices.Contains(ofOneHost, s.Name) {
+			line("%s=%s", s.Name, s.Value)
+		}
+	}
 	for _, kept := range variables.Kept(variables.InFile, settings) {
 		name, value := kept.Name, kept.Value
 		if name == "event_scheduler" && value == "DISABLED" {

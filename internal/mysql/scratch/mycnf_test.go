@@ -5,6 +5,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/deploy"
+	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
 func TestAServerWithoutALaterOptionStarts(t *testing.T) {
@@ -13,4 +17,12 @@ func TestAServerWithoutALaterOptionStarts(t *testing.T) {
 		name, _, _ := strings.Cut(strings.TrimPrefix(option, "--"), "=")
 		assert.NotContains(t, later, name, "mysqld 8.0.26 ends at an option that it does not know")
 	}
+}
+
+func TestNewServerHasTheRecommendedSettings(t *testing.T) {
+	text, err := configText(install{}, "/srv/restored", 3307, 7, nil)
+	require.NoError(t, err)
+	unread := local.ParseSettings(deploy.MyCnf).Unread(text)
+	assert.Equal(t, "server_id = 1, report_host = shop-1.example.net, bind_address = *", unread.String())
+	assert.NotContains(t, text, "report_host=")
 }

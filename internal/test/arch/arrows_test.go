@@ -74,7 +74,7 @@ var arrows = map[string][]string{
 	"mysql/changes": {"topology", "snapshot", "snapshot/binlog", "mysql", "mysql/conn", "mysql/jsondoc",
 		"mysql/variables", "mysql/sqltext"},
 	"mysql/scratch": {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext",
-		"mysql/variables", "host/capacity", "host/owned"},
+		"mysql/variables", "mysql/local", "deploy", "host/capacity", "host/owned"},
 	"mysql/checksum": {"topology", "verify", "mysql", "mysql/conn", "mysql/sqltext"},
 	"mysql/summary":  {"snapshot/binlog", "snapshot/search", "mysql/changes", "mysql/sqltext"},
 	"cluster":        {"pki", "host/stall"},
