@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/rsa"
+	"crypto/tls"
 	"database/sql"
 	"encoding/hex"
 	"errors"
@@ -27,6 +28,7 @@ var _ binlog.Player = (*Player)(nil)
 // Player brings a part of history into a restored server, which replicates it from
 // this program: so MySQL itself applies what MySQL logged. The server must reach
 // this machine, on which a port is open as long as that takes, for an account that exists as long.
+// The link has TLS if the session with the server has.
 type Player struct {
 	// Synced has the server sync each commit as it is set to. A replay is then slower, and can be resumed after a power cut.
 	Synced bool
@@ -85,7 +87,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.source, err = serve(ctx, host, version, r.History, hasKeyring); err != nil {
+	if r.source, err = serve(ctx, host, version, r.History, hasKeyring, r.player.config.TLS != nil); err != nil {
 		return err
 	}
 	var before []variables.Setting
@@ -100,7 +102,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 	if err := r.exec(ctx, stopReplicaSQL, forgetSourceSQL); err != nil {
 		return err
 	}
-	if _, err := r.db.ExecContext(ctx, fmt.Sprintf(changeSourceSQL, r.source.port()), host, r.source.user, r.source.password); err != nil {
+	if _, err := r.db.ExecContext(ctx, r.source.linkStatement(), host, r.source.user, r.source.password); err != nil {
 		return fmt.Errorf("the server does not take this program as its source: %w", err)
 	}
 	phases := variables.Replay | variables.Haste
@@ -195,10 +197,16 @@ func hostSeenBy(ctx context.Context, addr string) (string, error) {
 }
 
 // serve listens on a free port of host.
-func serve(ctx context.Context, host, version string, h *binlog.History, hasKeyring bool) (*source, error) {
+func serve(ctx context.Context, host, version string, h *binlog.History, hasKeyring, useTLS bool) (*source, error) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		return nil, err
+	}
+	var secure *tls.Config
+	if useTLS {
+		if secure, err = selfSigned(key); err != nil {
+			return nil, err
+		}
 	}
 	listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
@@ -207,7 +215,7 @@ func serve(ctx context.Context, host, version string, h *binlog.History, hasKeyr
 	var secret [12]byte
 	_, _ = rand.Read(secret[:]) // never fails (documentation of crypto/rand)
 	s := &source{listener: listener, history: h, hasKeyring: hasKeyring, user: binlog.ReplayUser, password: hex.EncodeToString(secret[:]),
-		config: server.NewServer(version, gomysql.DEFAULT_COLLATION_ID, gomysql.AUTH_CACHING_SHA2_PASSWORD, key, nil)}
+		useTLS: useTLS, config: server.NewServer(version, gomysql.DEFAULT_COLLATION_ID, gomysql.AUTH_CACHING_SHA2_PASSWORD, key, secure)}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	s.running.Go(s.accept)
 	return s, nil

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"net"
 	"strings"
 	"sync"
@@ -28,6 +29,7 @@ type source struct {
 	history        *binlog.History
 	user, password string
 	hasKeyring     bool // the replica can encrypt tables
+	useTLS         bool
 
 	// ctx lives as long as the source, which outlives any call.
 	ctx     context.Context
@@ -86,6 +88,9 @@ func (s *source) accept() {
 			defer conn.Close()
 			session := &session{source: s, conn: conn}
 			c, err := s.config.NewConn(conn, s.user, s.password, session)
+			if err == nil {
+				session.out, err = s.writerOf(c)
+			}
 			for err == nil && !c.Closed() {
 				err = c.HandleCommand() // the replica sees what went wrong, and comes again
 			}
@@ -99,6 +104,7 @@ type session struct {
 	server.EmptyHandler
 	source *source
 	conn   net.Conn
+	out    io.Writer // conn, or the TLS on it
 }
 
 // UseDB implements server.Handler.
@@ -156,7 +162,7 @@ func (s *session) HandleBinlogDumpGTID(has *gomysql.MysqlGTIDSet) (*replication.
 	defer cancel()
 	defer s.conn.Close()
 	context.AfterFunc(ctx, func() { s.conn.Close() })
-	stream := newStream(s.conn)
+	stream := newStream(s.out)
 	err = s.source.feed(ctx, stream, set)
 	switch {
 	case ctx.Err() != nil || stream.flush() != nil: // the replica is gone, and may come again

@@ -17,7 +17,7 @@ FROM performance_schema.replication_connection_configuration JOIN performance_sc
 		`USER <> '` + binlog.ReplayUser + `' LIMIT 1`
 	serverSQL       = `SELECT @@GLOBAL.version, @@GLOBAL.gtid_executed`
 	changeSourceSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = %d, SOURCE_USER = ?, SOURCE_PASSWORD = ?, ` +
-		`SOURCE_AUTO_POSITION = 1, SOURCE_SSL = 0, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 3, ` +
+		`SOURCE_AUTO_POSITION = 1, SOURCE_SSL = %d, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 3, ` +
 		`SOURCE_HEARTBEAT_PERIOD = 0, SOURCE_DELAY = 0`
 	// noFiltersSQL takes the server's own filters from the link, for they would leave transactions out without a word.
 	noFiltersSQL = `CHANGE REPLICATION FILTER REPLICATE_DO_DB = (), REPLICATE_IGNORE_DB = (), REPLICATE_DO_TABLE = (),

@@ -1,0 +1,44 @@
+package changes
+
+import (
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/server"
+)
+
+// selfSigned returns the TLS settings of one replay. The replica cannot verify the certificate, for it takes a CA only from a file
+// on its own host.
+func selfSigned(key *rsa.PrivateKey) (*tls.Config, error) {
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: "failoverd replay"}, NotAfter: time.Now().AddDate(1, 0, 0),
+		NotBefore: time.Now().AddDate(0, 0, -1)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, fmt.Errorf("certificate of the replay: %w", err)
+	}
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, MinVersion: tls.VersionTLS12}, nil
+}
+
+// linkStatement points a replica to the source. Its arguments are the host, the user and the password.
+func (s *source) linkStatement() string {
+	ssl := 0
+	if s.useTLS {
+		ssl = 1
+	}
+	return fmt.Sprintf(changeSourceSQL, s.port(), ssl)
+}
+
+// writerOf returns where the events for a replica that has logged in are written. It refuses one that should have TLS and has not.
+func (s *source) writerOf(c *server.Conn) (io.Writer, error) {
+	if _, secure := c.Conn.Conn.(*tls.Conn); s.useTLS && !secure {
+		return nil, errors.New("the replica connected without TLS")
+	}
+	return c.Conn.Conn, nil
+}
