@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -45,12 +44,14 @@ type Runner struct {
 	Logger         hclog.Logger
 
 	placing placing
+	stores  slowStores
 
 	mu        sync.Mutex
 	logDamage map[string]damagedLog // by place
 	swept     map[string]time.Time
 	marks     map[string]*snapshot.Marks
 	damaged   map[string]bool      // IDs of snapshots in which a scrub found damage
+	refused   map[string]bool      // by place: it refused a snapshot, and none was copied to it since
 	scrubs    map[string]logScrubs // by place
 }
 
@@ -68,29 +69,20 @@ func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Pro
 	if err != nil {
 		return snapshot.Manifest{}, err
 	}
-	var failures []string
-	for _, p := range c.Repository.Places {
-		m, err := c.takeInto(ctx, p, t, placed, tell)
-		if err == nil || ctx.Err() != nil {
-			return m, err
-		}
-		failures = append(failures, fmt.Sprintf("store %s: %v", p.Name, err))
-		if !errors.Is(err, object.ErrUnavailable) {
-			break
-		}
-	}
-	return snapshot.Manifest{}, errors.New(strings.Join(failures, "; "))
+	return c.intoFirstWorking(ctx, func(ctx context.Context, p snapshot.NamedStore) (snapshot.Manifest, error) {
+		return c.takeInto(ctx, p, t, placed, tell)
+	})
 }
 
 func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOptions, placed binlog.Placement,
 	tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	manifests, errs := c.Repository.ListIn(ctx, p)
 	if len(manifests) == 0 && len(errs) > 0 && !errors.Is(errs[0], snapshot.ErrDamaged) {
-		return snapshot.Manifest{}, errs[0]
+		return snapshot.Manifest{}, unreadStore{errs[0]}
 	}
 	line, err := c.enter(ctx, p, placed)
 	if err != nil {
-		return snapshot.Manifest{}, err
+		return snapshot.Manifest{}, unreadStore{err}
 	}
 	manifests = slices.DeleteFunc(manifests, func(m snapshot.Manifest) bool { return m.Timeline != line.Last().Number })
 	r := snapshot.TakeRequest{Source: c.Source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
@@ -142,37 +134,39 @@ func (c *Runner) wholeParent(ctx context.Context, p snapshot.NamedStore, listed 
 }
 
 // Tend implements Operations.
-func (c *Runner) Tend(ctx context.Context, chain binlog.Chain) error {
-	var failures []string
+func (c *Runner) Tend(ctx context.Context, chain binlog.Chain) (failed error) {
+	for _, p := range c.Repository.Places {
+		if err := c.tendOne(ctx, p.Name, chain); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("store %s: %w", p.Name, err))
+		}
+	}
+	return failed
+}
+
+func (c *Runner) tendOne(ctx context.Context, store string, chain binlog.Chain) error {
 	timelines, err := c.timelines(ctx, chain)
 	if err != nil {
 		return err
 	}
-	for _, p := range c.Repository.Places {
-		if err := c.tendOne(ctx, p, timelines); err != nil {
-			failures = append(failures, fmt.Sprintf("store %s: %v", p.Name, err))
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
+	p := c.Repository.Place(store)
+	if err = snapshot.PutTimelines(ctx, p.Store, c.Repository.Product, timelines); errors.Is(err, object.ErrUnavailable) {
+		return err
 	}
-	if len(failures) > 0 {
-		return errors.New(strings.Join(failures, "; "))
+	if err == nil {
+		err = c.fill(ctx, p)
 	}
-	return nil
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return errors.Join(err, c.sweep(ctx, p)) // a store that is full needs the sweep most
 }
 
-func (c *Runner) tendOne(ctx context.Context, p snapshot.NamedStore, timelines snapshot.Timelines) error {
-	if err := snapshot.PutTimelines(ctx, p.Store, c.Repository.Product, timelines); err != nil {
-		return err
-	}
-	err := c.Repository.Fill(ctx, p, c.Retention, func(id, from string, took time.Duration) {
+// fill brings to a store the snapshots that it lacks.
+func (c *Runner) fill(ctx context.Context, p snapshot.NamedStore) error {
+	return c.prompt().Fill(ctx, p, c.Retention, func(id, from string, took time.Duration) {
 		c.Logger.Info("snapshot copied", "id", id, "from", from, "to", p.Name, "took", took.Round(time.Millisecond))
+		c.noteRefusal(p.Name, false)
 	})
-	if err != nil {
-		return err
-	}
-	return c.sweep(ctx, p)
 }
 
 // sweep removes what has expired, now and then.

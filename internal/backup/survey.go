@@ -13,17 +13,17 @@ import (
 func (c *Runner) Survey(ctx context.Context) Survey {
 	now := time.Now()
 	s := Survey{At: now, Bases: map[string]*Base{}}
-	line, unknown := c.Repository.Lineage(ctx, 0) // the report of each store has the reason
+	line, unknown := c.prompt().Lineage(ctx, 0) // the report of each store has the reason
 	newestIDs := map[string]string{}
 	var all []string // in any place
 	days := calendar{}
-	for _, p := range c.Repository.Places {
+	for _, p := range c.prompt().Places {
 		report := wire.StoreReport{Name: p.Name, AgeMs: -1, ShippedMs: -1}
-		manifests, errs := c.Repository.ListIn(ctx, p)
+		manifests, errs := c.prompt().ListIn(ctx, p)
 		for _, err := range errs {
 			report.Error = err.Error()
 		}
-		if drills, err := c.Repository.Drills(ctx, p); err == nil && len(drills) > 0 {
+		if drills, err := c.prompt().Drills(ctx, p); err == nil && len(drills) > 0 {
 			days.drills(drills)
 			if last := NoteOfDrill(drills[len(drills)-1]); s.Drill == nil || last.At.After(s.Drill.At) {
 				s.Drill = &last
@@ -53,7 +53,7 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 		}
 		s.Stores = append(s.Stores, report)
 	}
-	for i, p := range c.Repository.Places {
+	for i, p := range c.prompt().Places {
 		for _, id := range all {
 			if id > newestIDs[p.Name] {
 				s.Stores[i].Behind++

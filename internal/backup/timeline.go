@@ -33,7 +33,7 @@ func (c *Runner) place(ctx context.Context, chain binlog.Chain, again bool) (bin
 	}
 	c.placing.turn.Lock()
 	defer c.placing.turn.Unlock()
-	placed, err := binlog.Place(ctx, c.Repository, c.Log, chain, time.Now())
+	placed, err := binlog.Place(ctx, c.prompt(), c.Log, chain, time.Now())
 	if placed.Timelines == nil {
 		return placed, err
 	}
@@ -66,7 +66,7 @@ func (c *Runner) proved(ctx context.Context, chain binlog.Chain) (binlog.Placeme
 	}
 	ctx, cancel := context.WithTimeout(ctx, provingTimeout)
 	defer cancel()
-	stored, _ := c.Repository.Timelines(ctx)
+	stored, _ := c.prompt().Timelines(ctx)
 	all := placed.Timelines.Merge(stored)
 	return binlog.Placement{Timelines: chain.Noted(all), Epoch: max(placed.Epoch, chain.Epoch)},
 		all.Current().Number == placed.Timelines.Current().Number
@@ -74,7 +74,7 @@ func (c *Runner) proved(ctx context.Context, chain binlog.Chain) (binlog.Placeme
 
 // timelines returns what every store should know of timelines and promotions.
 func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Timelines, error) {
-	stored, err := c.Repository.Timelines(ctx)
+	stored, err := c.prompt().Timelines(ctx)
 	if err != nil || len(chain.Noted(stored).Current().Cuts) == len(stored.Current().Cuts) && !chain.DoubtChanged(stored.Current()) {
 		return stored, err
 	}

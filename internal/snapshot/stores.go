@@ -15,9 +15,12 @@ import (
 // copyAhead is how many objects are copied at once. Each takes about 24 MiB of memory.
 const copyAhead = 2
 
+// ProbeKey is the object with which the dump service tries whether a store answers and takes writes. It holds nothing back from a sweep.
+func ProbeKey(product string) string { return Prefix(product) + "leases/probes/store.json" }
+
 // Fill brings to a place what it lacks of the snapshots that others have, the newest first,
 // and tells of each that it brought. What would expire there at once is not brought.
-// One that is damaged does not keep the others back, a store that is away does.
+// One that is damaged does not keep the others back, a store that is away or full does.
 func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	tell func(id, from string, took time.Duration)) (failed error) {
 	if len(d.Places) == 1 {
@@ -36,17 +39,19 @@ func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	for _, k := range slices.Backward(keep) {
 		h := held[slices.IndexFunc(held, func(h StoredSnapshot) bool { return h.ID == k.ID })]
 		// Without the identity it is not known what an incremental snapshot consists of.
-		if slices.Contains(h.Places, p.Name) || h.Sealed() && !h.Full || slices.ContainsFunc(errs, unreadOf(h.ID)) {
+		has := slices.ContainsFunc(here, func(m Manifest) bool { return m.ID == h.ID })
+		if has || slices.Contains(h.Places, p.Name) || h.Sealed() && !h.Full || slices.ContainsFunc(errs, unreadOf(h.ID)) {
 			continue
 		}
 		began := time.Now()
-		from, err := d.bring(ctx, h, p)
+		to := &object.Observed{Store: p.Store}
+		from, err := d.bring(ctx, h, NamedStore{Name: p.Name, Store: to})
 		if err == nil {
 			tell(h.ID, from, time.Since(began))
 			continue
 		}
 		failed = errors.Join(failed, err)
-		if ctx.Err() != nil || errors.Is(err, object.ErrUnavailable) || errors.Is(err, ErrBusy) {
+		if ctx.Err() != nil || to.WriteFailed() || errors.Is(err, object.ErrUnavailable) || errors.Is(err, ErrBusy) {
 			break
 		}
 	}

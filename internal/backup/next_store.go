@@ -1,0 +1,111 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+const (
+	// A snapshot leaves a store that is slow at slowLooks looks in a row, one each slowLookEvery. Much work hangs on it, so one is not enough.
+	slowLooks     = 3
+	slowLookEvery = 5 * time.Second
+	// cleanupTimeout is how long the next store waits for a snapshot that has left a slow one to end.
+	cleanupTimeout = 12 * time.Second
+)
+
+// intoFirstWorking takes a snapshot into one store after the other, until it succeeds or fails for a reason that no store is to blame for.
+func (c *Runner) intoFirstWorking(ctx context.Context,
+	take func(context.Context, snapshot.NamedStore) (snapshot.Manifest, error)) (snapshot.Manifest, error) {
+	if len(c.Repository.Places) == 1 {
+		p := c.Repository.Places[0]
+		m, err := take(ctx, p)
+		if err != nil && ctx.Err() == nil {
+			err = fmt.Errorf("store %s: %v", p.Name, err)
+		}
+		return m, err
+	}
+	var failures []string
+	for _, p := range c.inOrderOfUse(ctx) {
+		store := &object.Observed{Store: p.Store}
+		m, err := c.unlessSlow(ctx, snapshot.NamedStore{Name: p.Name, Store: store}, take)
+		if err == nil || ctx.Err() != nil {
+			return m, err
+		}
+		failures = append(failures, fmt.Sprintf("store %s: %v", p.Name, err))
+		if !store.WriteFailed() && !errors.Is(err, object.ErrUnavailable) && !errors.Is(err, snapshot.ErrDamaged) &&
+			!errors.As(err, new(unreadStore)) {
+			break
+		}
+		c.Logger.Warn("a store does not take the snapshot", "store", p.Name, "error", err)
+		c.noteRefusal(p.Name, true)
+	}
+	return snapshot.Manifest{}, errors.New(strings.Join(failures, "; "))
+}
+
+// unreadStore is the error of a store whose snapshots or timelines cannot be listed.
+type unreadStore struct{ error }
+
+func (u unreadStore) Unwrap() error { return u.error }
+
+// inOrderOfUse returns the stores in their configured order, but those last that take no small write in time, or that refused a
+// snapshot and took no copy since: a store that is nearly full would have the server read twice each time.
+func (c *Runner) inOrderOfUse(ctx context.Context) []snapshot.NamedStore {
+	key := snapshot.ProbeKey(c.Repository.Product)
+	errs := c.probe(ctx, func(ctx context.Context, store object.Store) error {
+		_, err := store.Put(ctx, key, []byte("{}"), object.Always)
+		return err
+	})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var working, refused, failing []snapshot.NamedStore
+	for i, p := range c.Repository.Places {
+		switch {
+		case errs[i] != nil:
+			if ctx.Err() == nil {
+				c.Logger.Warn("a store takes no write in time, so the snapshot tries it last", "store", p.Name, "error", errs[i])
+			}
+			failing = append(failing, p)
+		case c.refused[p.Name]:
+			refused = append(refused, p)
+		default:
+			working = append(working, p)
+		}
+	}
+	return append(append(working, refused...), failing...)
+}
+
+// noteRefusal notes that a store refused a snapshot, or that it took a copy of one.
+func (c *Runner) noteRefusal(store string, refused bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.refused == nil {
+		c.refused = map[string]bool{}
+	}
+	c.refused[store] = refused
+}
+
+// unlessSlow takes a snapshot into a store, and gives it up when that store stays slow.
+func (c *Runner) unlessSlow(ctx context.Context, p snapshot.NamedStore,
+	take func(context.Context, snapshot.NamedStore) (snapshot.Manifest, error)) (snapshot.Manifest, error) {
+	taking, cancel := c.untilSlow(ctx, p.Name, slowLookEvery, slowLooks)
+	defer cancel()
+	waiting, leave := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer leave(nil)
+	context.AfterFunc(taking, func() {
+		if errors.Is(context.Cause(taking), errSlow) && retry.Sleep(waiting, cleanupTimeout) {
+			leave(errSlow)
+		}
+	})
+	m, err := abandoning(waiting, func() (snapshot.Manifest, error) { return take(taking, p) })
+	if err != nil && errors.Is(context.Cause(taking), errSlow) {
+		err = errSlow
+	}
+	return m, err
+}

@@ -1,0 +1,188 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+const (
+	// probeAfter is how long a call may take before the stores are probed. A long call alone proves nothing: it may be a large listing.
+	probeAfter = time.Second
+	// probeTimeout is how long a store may take for one small request, while another store answers, before it counts as slow.
+	probeTimeout = 3 * time.Second
+	// probeLife is how long the result of a probe is used.
+	probeLife = 5 * time.Second
+)
+
+// errSlow is the error of a call that was not waited for.
+var errSlow = fmt.Errorf("%w: it takes more than %s to answer, while another store answers", object.ErrUnavailable, probeTimeout)
+
+// slowStores knows which stores are slow. None is slow while no store answers in time: all are waited for then.
+type slowStores struct {
+	once   sync.Once
+	prompt *snapshot.Repository
+
+	mu      sync.Mutex
+	slow    map[string]bool
+	probed  time.Time     // when the last probe ended
+	probing chan struct{} // closed when the running probe ends; nil without one
+}
+
+// prompt returns the repository for questions to all stores. In it a slow store fails like one that is down, so that it holds up no
+// other. Work for one store, and a restore, use Repository and wait.
+func (c *Runner) prompt() *snapshot.Repository {
+	if len(c.Repository.Places) < 2 {
+		return c.Repository
+	}
+	c.stores.once.Do(func() {
+		d := &snapshot.Repository{Product: c.Repository.Product, Codec: c.Repository.Codec, Warn: c.Repository.Warn}
+		for _, p := range c.Repository.Places {
+			d.Places = append(d.Places, snapshot.NamedStore{Name: p.Name, Store: promptStore{p.Store, c, p.Name}})
+		}
+		c.stores.prompt = d
+	})
+	return c.stores.prompt
+}
+
+// isSlow reports whether a store is slow. It probes all stores unless that was just done.
+func (c *Runner) isSlow(ctx context.Context, store string) bool {
+	c.stores.mu.Lock()
+	if c.stores.probing == nil && time.Since(c.stores.probed) >= probeLife {
+		c.stores.probing = make(chan struct{})
+		go c.findSlow(context.WithoutCancel(ctx)) // it outlasts a call that is answered meanwhile, for the next call needs it too
+	}
+	probing := c.stores.probing
+	c.stores.mu.Unlock()
+	if probing != nil {
+		select {
+		case <-probing:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return c.wasSlow(store)
+}
+
+// findSlow is the probe that isSlow has begun.
+func (c *Runner) findSlow(ctx context.Context) {
+	errs := c.probe(ctx, func(ctx context.Context, store object.Store) error {
+		if _, err := store.GetRange(ctx, snapshot.ProbeKey(c.Repository.Product), 0, 1); !errors.Is(err, object.ErrNotFound) {
+			return err
+		}
+		return nil
+	})
+	slow := map[string]bool{}
+	for i, p := range c.Repository.Places {
+		slow[p.Name] = errors.Is(errs[i], context.DeadlineExceeded) && slices.Contains(errs, nil)
+	}
+	c.stores.mu.Lock()
+	defer c.stores.mu.Unlock()
+	close(c.stores.probing)
+	c.stores.slow, c.stores.probed, c.stores.probing = slow, time.Now(), nil
+}
+
+// wasSlow reports what the last probe found.
+func (c *Runner) wasSlow(store string) bool {
+	c.stores.mu.Lock()
+	defer c.stores.mu.Unlock()
+	return c.stores.slow[store]
+}
+
+// probe makes a request of all stores at once, and returns their errors in their order within probeTimeout.
+func (c *Runner) probe(ctx context.Context, request func(context.Context, object.Store) error) []error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	errs := make([]error, len(c.Repository.Places))
+	var wg sync.WaitGroup
+	for i, p := range c.Repository.Places {
+		wg.Go(func() {
+			_, errs[i] = abandoning(ctx, func() (struct{}, error) { return struct{}{}, request(ctx, p.Store) })
+		})
+	}
+	wg.Wait()
+	return errs
+}
+
+// untilSlow returns a context that ends with errSlow when the store was slow at so many looks in a row, one each interval.
+func (c *Runner) untilSlow(ctx context.Context, store string, interval time.Duration, looks int) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		for slow := 0; retry.Sleep(ctx, interval); {
+			if slow++; !c.isSlow(ctx, store) {
+				slow = 0
+			} else if slow == looks {
+				cancel(errSlow)
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// abandoning returns when ctx ends, even if call does not: a file system that hangs heeds no context.
+func abandoning[T any](ctx context.Context, call func() (T, error)) (T, error) {
+	var value, none T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		value, err = call()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		if err == nil || ctx.Err() == nil {
+			return value, err
+		}
+	case <-ctx.Done():
+	}
+	return none, context.Cause(ctx)
+}
+
+// promptStore gives up the calls that list, read and write records while its store is slow.
+type promptStore struct {
+	object.Store
+	runner *Runner
+	name   string
+}
+
+func promptly[T any](ctx context.Context, s promptStore, call func(context.Context) (T, error)) (none T, err error) {
+	if s.runner.wasSlow(s.name) && s.runner.isSlow(ctx, s.name) {
+		return none, errSlow
+	}
+	ctx, cancel := s.runner.untilSlow(ctx, s.name, probeAfter, 1)
+	defer cancel()
+	return abandoning(ctx, func() (T, error) { return call(ctx) })
+}
+
+// Get implements object.Store.
+func (s promptStore) Get(ctx context.Context, key string) (object.Object, error) {
+	return promptly(ctx, s, func(ctx context.Context) (object.Object, error) { return s.Store.Get(ctx, key) })
+}
+
+// GetRange implements object.Store.
+func (s promptStore) GetRange(ctx context.Context, key string, offset, size int64) ([]byte, error) {
+	return promptly(ctx, s, func(ctx context.Context) ([]byte, error) { return s.Store.GetRange(ctx, key, offset, size) })
+}
+
+// List implements object.Store.
+func (s promptStore) List(ctx context.Context, prefix string) ([]object.Entry, error) {
+	return promptly(ctx, s, func(ctx context.Context) ([]object.Entry, error) { return s.Store.List(ctx, prefix) })
+}
+
+// Put implements object.Store.
+func (s promptStore) Put(ctx context.Context, key string, body []byte, cond object.Condition) (string, error) {
+	return promptly(ctx, s, func(ctx context.Context) (string, error) { return s.Store.Put(ctx, key, body, cond) })
+}
+
+// Delete implements object.Store.
+func (s promptStore) Delete(ctx context.Context, key string) error {
+	_, err := promptly(ctx, s, func(ctx context.Context) (struct{}, error) { return struct{}{}, s.Store.Delete(ctx, key) })
+	return err
+}

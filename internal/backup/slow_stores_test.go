@@ -1,0 +1,194 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/test/objecttest"
+)
+
+type storeFault = func(context.Context, objecttest.Call) objecttest.Fault
+
+// delayed makes each call take that long.
+func delayed(by time.Duration) storeFault {
+	return func(ctx context.Context, _ objecttest.Call) objecttest.Fault {
+		retry.Sleep(ctx, by)
+		return objecttest.Fault{}
+	}
+}
+
+// hung holds each call until the test ends, as a file system does that heeds no context.
+func hung(t *testing.T) storeFault {
+	return func(context.Context, objecttest.Call) objecttest.Fault {
+		<-t.Context().Done()
+		return objecttest.Fault{Err: object.ErrUnavailable}
+	}
+}
+
+// onWrites applies a fault to the writes whose key has this part.
+func onWrites(part string, fault storeFault) storeFault {
+	return func(ctx context.Context, call objecttest.Call) objecttest.Fault {
+		if (call.Method == "put" || call.Method == "write") && strings.Contains(call.Key, part) {
+			return fault(ctx, call)
+		}
+		return objecttest.Fault{}
+	}
+}
+
+func noRoom(context.Context, objecttest.Call) objecttest.Fault {
+	return objecttest.Fault{Err: syscall.ENOSPC}
+}
+
+func runnerOf(d *snapshot.Repository) *Runner {
+	return &Runner{Repository: d, Log: &followed{}, Retention: snapshot.DefaultRetention, Logger: hclog.NewNullLogger()}
+}
+
+// storesTried stores one object as a snapshot would, and returns the stores that were tried.
+func storesTried(t *testing.T, c *Runner) []string {
+	t.Helper()
+	tried := make(chan string, len(c.Repository.Places))
+	_, err := c.intoFirstWorking(t.Context(), func(ctx context.Context, p snapshot.NamedStore) (snapshot.Manifest, error) {
+		tried <- p.Name
+		_, err := snapshot.PutSealed(ctx, p.Store, c.Repository.Codec, snapshot.DataPrefix("shop", snapshot.NewID(time.Now(), 1))+"x", nil)
+		return snapshot.Manifest{}, err
+	})
+	require.NoError(t, err)
+	var names []string
+	for len(tried) > 0 {
+		names = append(names, <-tried)
+	}
+	return names
+}
+
+func TestSnapshotGoesToNextStore(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault func(*testing.T) storeFault
+		tried []string
+	}{
+		"full":          {func(*testing.T) storeFault { return onWrites("", noRoom) }, []string{"far"}},
+		"nearly full":   {func(*testing.T) storeFault { return onWrites("/data/", noRoom) }, []string{"near", "far"}},
+		"slow":          {func(*testing.T) storeFault { return delayed(10 * time.Second) }, []string{"far"}},
+		"frozen":        {hung, []string{"far"}},
+		"frozen writes": {func(t *testing.T) storeFault { return onWrites("", hung(t)) }, []string{"far"}},
+		"frozen meanwhile": {func(t *testing.T) storeFault {
+			return func(ctx context.Context, call objecttest.Call) objecttest.Fault {
+				if call.Method == "put" {
+					return objecttest.Fault{}
+				}
+				return hung(t)(ctx, call)
+			}
+		}, []string{"near", "far"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d, near, far := twoStores(t)
+				runner, began := runnerOf(d), time.Now()
+				near.Inject(c.fault(t))
+				assert.Equal(t, c.tried, storesTried(t, runner))
+				assert.Less(t, time.Since(began), 40*time.Second)
+				assert.Equal(t, []string{"far"}, storesTried(t, runner), "the server is read once")
+
+				missed := storeEmpty(t, d, far, time.Now())
+				near.Inject(nil)
+				time.Sleep(time.Minute)
+				require.NoError(t, runner.tendOne(t.Context(), "near", binlog.Chain{}))
+				_, err := snapshot.Load(t.Context(), near, d.Codec, d.Product, missed.ID)
+				require.NoError(t, err, "it is filled up")
+				assert.Equal(t, []string{"near"}, storesTried(t, runner))
+			})
+		})
+	}
+}
+
+func TestServerErrorIsNotRetriedInNextStore(t *testing.T) {
+	d, _, _ := twoStores(t)
+	tries := 0
+	_, err := runnerOf(d).intoFirstWorking(t.Context(), func(context.Context, snapshot.NamedStore) (snapshot.Manifest, error) {
+		tries++
+		return snapshot.Manifest{}, errors.New("access denied for user")
+	})
+	require.Error(t, err)
+	assert.Equal(t, 1, tries)
+}
+
+func TestSlowStoreHoldsUpNoOther(t *testing.T) {
+	for name, fault := range map[string]func(*testing.T) storeFault{
+		"slow": func(*testing.T) storeFault { return delayed(20 * time.Second) }, "frozen": hung,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d, near, far := twoStores(t)
+				third := objecttest.NewMemory()
+				d.Places = append(d.Places, snapshot.NamedStore{Name: "third", Store: third})
+				ancient := storeEmpty(t, d, far, time.Now().Add(-365*24*time.Hour))
+				young := storeEmpty(t, d, far, time.Now())
+				near.Inject(fault(t))
+				runner := runnerOf(d)
+				soon := func() context.Context {
+					time.Sleep(time.Minute) // what was known of the stores is outdated
+					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+					t.Cleanup(cancel)
+					return ctx
+				}
+
+				survey := runner.Survey(soon())
+				assert.Contains(t, survey.Stores[0].Error, "to answer")
+				assert.Equal(t, young.ID, survey.Stores[1].Newest)
+
+				require.NoError(t, runner.tendOne(soon(), "third", binlog.Chain{}))
+				_, err := snapshot.Load(t.Context(), third, d.Codec, d.Product, young.ID)
+				require.NoError(t, err, "it was copied")
+
+				require.NoError(t, runner.tendOne(soon(), "far", binlog.Chain{}))
+				_, err = snapshot.Load(t.Context(), far, d.Codec, d.Product, ancient.ID)
+				require.ErrorIs(t, err, object.ErrNotFound, "it was pruned")
+
+				err = runner.Ship(soon(), "far", func() binlog.Chain { return binlog.Chain{} }, func(Shipped) {})
+				require.ErrorIs(t, err, context.Canceled, "the log was followed")
+			})
+		})
+	}
+}
+
+func TestSlowStoreIsWaitedForWhenNoOtherAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, near, far := twoStores(t)
+		stored := storeEmpty(t, d, near, time.Now())
+		near.Inject(delayed(20 * time.Second))
+		far.Inject(func(context.Context, objecttest.Call) objecttest.Fault {
+			return objecttest.Fault{Err: object.ErrUnavailable}
+		})
+		runner := runnerOf(d)
+		assert.Equal(t, stored.ID, runner.Survey(t.Context()).Stores[0].Newest)
+		assert.Equal(t, []string{"near"}, storesTried(t, runner))
+		time.Sleep(probeTimeout)
+	})
+}
+
+func TestFullStoreIsPrunedThoughCopiesFail(t *testing.T) {
+	d, near, far := twoStores(t)
+	ancient := storeEmpty(t, d, near, time.Now().Add(-365*24*time.Hour))
+	storeEmpty(t, d, near, time.Now().Add(-time.Hour))
+	for ago := range 3 {
+		storeEmpty(t, d, far, time.Now().Add(-time.Duration(ago)*time.Minute))
+	}
+	near.Inject(onWrites("/data/", noRoom))
+	err := runnerOf(d).tendOne(t.Context(), "near", binlog.Chain{})
+	require.ErrorIs(t, err, syscall.ENOSPC)
+	assert.Equal(t, 1, strings.Count(err.Error(), "copy snapshot"), "the older ones are not tried")
+	_, err = snapshot.Load(t.Context(), near, d.Codec, d.Product, ancient.ID)
+	assert.ErrorIs(t, err, object.ErrNotFound)
+}
