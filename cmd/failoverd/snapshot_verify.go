@@ -39,7 +39,7 @@ Exits with 1 when something is not as it was written, and says what and where.`,
 				}
 			}
 			_, m, err := repository.Find(ctx, strings.Join(args[1:], ""), time.Time{})
-			if err != nil {
+			if err != nil && m.Damage == "" {
 				return c.notFound(err, args[0])
 			}
 			if err := c.verify(ctx, repository, m, !quick, len(args) == 1, output); err != nil || len(args) > 1 {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
@@ -127,7 +126,7 @@ func (s *Service) took(m snapshot.Manifest, order uint64) {
 		s.config.Logger.Error("snapshots drifted", "id", m.ID, "tables", m.Drifted)
 		s.note(wire.Event{What: "snapshot",
 			Outcome: fmt.Sprintf("failed: what was read in full is not what the snapshots before and the binary log say, in %s",
-				tablesText(m.Drifted)),
+				snapshot.TablesText(m.Drifted)),
 			Why: m.ID + " was read from the server and is right; those before it may not be"})
 	}
 	if failing != "" {
@@ -135,20 +134,6 @@ func (s *Service) took(m snapshot.Manifest, order uint64) {
 			Why: fmt.Sprintf("%s is complete; since %s: %s", m.ID, since.UTC().Format(time.RFC3339), failing)})
 	}
 	s.wake()
-}
-
-// tablesText names some tables, and says how many more there are.
-func tablesText(tables []snapshot.TableID) string {
-	const most = 5
-	var names []string
-	for _, id := range tables[:min(most, len(tables))] {
-		names = append(names, id.String())
-	}
-	text := strings.Join(names, ", ")
-	if more := len(tables) - most; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
 }
 
 // failed notes that none could be taken; the history has the first failure of a row.

@@ -404,7 +404,7 @@ func TestServiceTellsOfSnapshotsThatDrifted(t *testing.T) {
 		for _, name := range strings.Split("abcdefg", "") {
 			seven = append(seven, snapshot.TableID{Database: "a", Name: name})
 		}
-		assert.Equal(t, "a.a, a.b, a.c, a.d, a.e and 2 more", tablesText(seven))
+		assert.Equal(t, "a.a, a.b, a.c, a.d, a.e and 2 more", snapshot.TablesText(seven))
 	})
 }
 

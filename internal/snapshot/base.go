@@ -32,6 +32,8 @@ func FullDue(newest *Manifest, every time.Duration, now time.Time) (due bool, wh
 		return true, "it is the first"
 	case !newest.Diverged.Empty():
 		return true, "the newest snapshot has diverged"
+	case newest.Damage != "":
+		return true, "the newest snapshot is damaged"
 	case now.Sub(newest.FullAt) >= every:
 		return true, fmt.Sprintf("the last full one is of %s", newest.FullAt.UTC().Format(time.RFC3339))
 	}
@@ -48,6 +50,8 @@ func findBase(ctx context.Context, r TakeRequest, about About) (b *base, why str
 		return nil, "the snapshot before is of another server", nil
 	case !r.Parent.Diverged.Empty():
 		return nil, "the snapshot before has diverged", nil
+	case r.Parent.Encrypted != r.Codec.Encrypts() || !slices.Equal(r.Parent.Recipients, r.Codec.Recipients()):
+		return nil, "the snapshot before is not known to be encrypted for the same recipients", nil
 	case !about.GTIDs.Contains(r.Parent.GTIDs):
 		return nil, fmt.Sprintf("the server lacks transactions that the snapshot before has: %s", r.Parent.GTIDs.Minus(about.GTIDs)), nil
 	}
@@ -61,6 +65,11 @@ func findBase(ctx context.Context, r TakeRequest, about About) (b *base, why str
 	if b.catalog, err = LoadCatalog(ctx, r.Store, r.Codec, *r.Parent); err != nil {
 		return nil, fmt.Sprintf("the snapshot before cannot be read: %v", err), ctx.Err()
 	}
+	if key, err := missingObject(ctx, r.Store, b.manifest, b.catalog); err != nil {
+		return nil, "", err
+	} else if key != "" {
+		return nil, fmt.Sprintf("the snapshot before is damaged: %s is missing or cut off", key), nil
+	}
 	for _, t := range b.schema.Tables {
 		b.tables[t.ID()] = &Parent{Table: t}
 	}
@@ -71,7 +80,7 @@ func findBase(ctx context.Context, r TakeRequest, about About) (b *base, why str
 	}
 	for _, d := range b.catalog.Tables {
 		if p := b.tables[d.TableID]; p != nil {
-			p.Data = d
+			p.Data, p.unchecked = d, len(d.Deltas) > 0 && !b.manifest.Checked
 		}
 	}
 	return b, "", nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 
@@ -67,6 +68,17 @@ func NewEncryptedCodec(keys EncryptionKeys) (*Codec, error) {
 
 // Encrypts says whether it has recipients.
 func (b *Codec) Encrypts() bool { return len(b.keys.Recipients) > 0 }
+
+// Recipients returns the public keys for which it encrypts, sorted.
+func (b *Codec) Recipients() (keys []string) {
+	for _, recipient := range b.keys.Recipients {
+		if key, ok := recipient.(fmt.Stringer); ok { // as all are that ParseKeys returns
+			keys = append(keys, key.String())
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
 
 // Seal returns plain as it is stored, appended to dst.
 func (b *Codec) Seal(dst, plain []byte) ([]byte, error) {

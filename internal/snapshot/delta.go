@@ -57,9 +57,10 @@ func writeChunks(ctx context.Context, packer *Packer, rows []ChangedRow) (chunks
 }
 
 type deltaPiece struct {
-	plain   []byte
-	chunk   Chunk
-	touches []int
+	plain    []byte
+	chunk    Chunk
+	touches  []int
+	replaces Sum
 }
 
 func (p *deltaPiece) add(row ChangedRow) {
@@ -71,6 +72,7 @@ func (p *deltaPiece) add(row ChangedRow) {
 	p.chunk.Rows++
 	p.chunk.Raw += int64(len(content))
 	p.chunk.Sum.Add(content)
+	p.replaces.Join(row.was)
 	if row.at >= 0 {
 		p.touches = append(p.touches, row.at)
 	}
@@ -83,7 +85,7 @@ func (p *deltaPiece) write(ctx context.Context, packer *Packer, isUpsert bool) (
 	}
 	chunk := p.chunk // the caller fills p again
 	chunk.Ref = ref
-	delta := Delta{Touches: runsOf(p.touches)}
+	delta := Delta{Replaces: p.replaces, Touches: runsOf(p.touches)}
 	if isUpsert {
 		delta.Upserts = &chunk
 	} else {

@@ -49,7 +49,7 @@ func (c makeCopy) make(t *testing.T) madeCopy {
 	ctx := context.Background()
 	id := NewID(c.at, 1)
 	m := Manifest{Format: Format, ID: id, Product: madeProduct, Epoch: 1, Server: "db4", Version: "9.7.4",
-		Started: c.at, Point: c.at, Finished: c.at.Add(time.Second), Full: c.parent == nil}
+		Started: c.at, Point: c.at, Finished: c.at.Add(time.Second), Full: c.parent == nil, Checked: true}
 	data := TableData{TableID: madeTable.ID()}
 	rows := map[int]string{}
 	packer := NewPacker(c.store, c.codec, DataPrefix(madeProduct, id)+"w0-")
@@ -80,14 +80,17 @@ func (c makeCopy) make(t *testing.T) madeCopy {
 	}
 	if c.changed != nil {
 		upserts, deletes := map[int]string{}, map[int]string{}
+		var delta Delta
 		for id, note := range c.changed {
+			if old, was := rows[id]; was {
+				delta.Replaces.Add(madeRow(id, old))
+			}
 			if delete(rows, id); note == "" {
 				deletes[id] = ""
 			} else {
 				upserts[id], rows[id] = note, note
 			}
 		}
-		var delta Delta
 		if len(deletes) > 0 {
 			chunk := c.writeKeys(t, packer, deletes)
 			delta.Deletes = &chunk

@@ -38,6 +38,8 @@ type Parent struct {
 	Table   Table
 	Summary TableSummary
 	Data    TableData
+	// unchecked says that its deltas cannot be added up: see Manifest.Checked.
+	unchecked bool
 	// settled is the choice for these changes, without its rows; zero if there are none.
 	settled Choice
 }
@@ -85,6 +87,7 @@ type ChangedRow struct {
 	Now   []byte // nil when it is deleted
 	at    int    // the place of its chunk, -1 when unknown
 	seek  RowKey
+	was   Sum   // of the row that had this key, zero without one
 	grows int64 // by so many bytes
 }
 
@@ -97,6 +100,8 @@ func Choose(table Table, parent *Parent, change *TableChanges) (Choice, error) {
 		return Choice{Way: ByWhole, Why: "it is new"}, nil
 	case !sameDefinition(parent.Table, table):
 		return Choice{Way: ByWhole, Why: "its definition changed"}, nil
+	case parent.unchecked:
+		return Choice{Way: ByWhole, Why: "its deltas are of an earlier release, and were never checked"}, nil
 	case change == nil:
 		change = &TableChanges{}
 	case change.Whole != "":
@@ -160,7 +165,7 @@ func (c *Choice) gather(table Table, parent *Parent, change *TableChanges) (adde
 			c.Summary.Rows++
 		}
 		added += int64(max(len(key), len(row.Now)))
-		changed := ChangedRow{Key: []byte(key), Now: row.Now, at: -1, grows: int64(len(row.Now)) - row.Size}
+		changed := ChangedRow{Key: []byte(key), Now: row.Now, at: -1, was: row.Sum, grows: int64(len(row.Now)) - row.Size}
 		if table.Seekable() {
 			if changed.seek, err = isKey.KeyOf(changed.Key); err != nil {
 				return 0, err

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
@@ -145,7 +144,8 @@ func PutManifest(ctx context.Context, store object.Store, codec *Codec, m Manife
 }
 
 func decodeManifest(codec *Codec, body []byte) (m Manifest, err error) {
-	if _, sealed, _ := cutOutline(body); !json.Valid(body) {
+	encrypted := !json.Valid(body)
+	if _, sealed, _ := cutOutline(body); encrypted {
 		if body, err = codec.Open(sealed); err != nil {
 			return Manifest{}, err
 		}
@@ -162,7 +162,7 @@ func decodeManifest(codec *Codec, body []byte) (m Manifest, err error) {
 	if err := json.Unmarshal(body, &m); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	m.Timeline = max(m.Timeline, FirstTimeline)
+	m.Timeline, m.Encrypted = max(m.Timeline, FirstTimeline), encrypted
 	return m, nil
 }
 
@@ -222,17 +222,6 @@ func LoadSchema(ctx context.Context, store object.Store, codec *Codec, m Manifes
 	return s, nil
 }
 
-// LoadCatalog reads the catalog of a snapshot and holds it against the manifest.
-func LoadCatalog(ctx context.Context, store object.Store, codec *Codec, m Manifest) (c Catalog, err error) {
-	if err = loadJSON(ctx, store, codec, m.Catalog, &c); err == nil {
-		err = c.check(m)
-	}
-	if err != nil {
-		return Catalog{}, fmt.Errorf("catalog of %s: %w", m.ID, err)
-	}
-	return c, nil
-}
-
 func loadJSON(ctx context.Context, store object.Store, codec *Codec, ref Ref, into any) error {
 	plain, err := Read(ctx, store, codec, ref)
 	if err != nil {
@@ -242,63 +231,4 @@ func loadJSON(ctx context.Context, store object.Store, codec *Codec, ref Ref, in
 		return fmt.Errorf("%s: %w: %w", ref, ErrDamaged, err)
 	}
 	return nil
-}
-
-// check says whether the catalog can be the manifest's: the same tables, and of those
-// without deltas as many rows with the same sum.
-func (c Catalog) check(m Manifest) error {
-	summaries := make(map[TableID]TableSummary, len(m.Tables))
-	for _, t := range m.Tables {
-		summaries[t.TableID] = t
-	}
-	if len(summaries) != len(m.Tables) || len(c.Tables) != len(m.Tables) {
-		return fmt.Errorf("%w: %d tables, and %d in the manifest", ErrDamaged, len(c.Tables), len(m.Tables))
-	}
-	for _, t := range c.Tables {
-		summary, known := summaries[t.TableID]
-		if !known {
-			return fmt.Errorf("%w: table %s is not in the manifest, or is here twice", ErrDamaged, t.TableID)
-		}
-		delete(summaries, t.TableID)
-		for _, piece := range t.pieces() {
-			if err := piece.checkPlace(m.Product); err != nil {
-				return fmt.Errorf("%w: table %s: %w", ErrDamaged, t.TableID, err)
-			}
-		}
-		var have TableSummary
-		for _, chunk := range t.Chunks {
-			have.Rows += chunk.Rows
-			have.Bytes += chunk.Raw
-			have.Sum.Join(chunk.Sum)
-		}
-		if len(t.Deltas) == 0 && (have.Rows != summary.Rows || have.Bytes != summary.Bytes || have.Sum != summary.Sum) {
-			return fmt.Errorf("%w: table %s: its chunks have %d rows of %d bytes with the sum %s, and it is to have %d of %d with %s", ErrDamaged,
-				t.TableID, have.Rows, have.Bytes, have.Sum, summary.Rows, summary.Bytes, summary.Sum)
-		}
-	}
-	return nil
-}
-
-// refsOf is everything that the snapshot refers to.
-func refsOf(m Manifest, c Catalog) []Ref {
-	refs := []Ref{m.Schema, m.Catalog}
-	for _, t := range c.Tables {
-		for _, piece := range t.pieces() {
-			refs = append(refs, piece.Ref)
-		}
-	}
-	return refs
-}
-
-// pieces are all that hold rows of the table.
-func (t TableData) pieces() []Chunk {
-	pieces := slices.Clone(t.Chunks)
-	for _, d := range t.Deltas {
-		for _, c := range []*Chunk{d.Deletes, d.Upserts} {
-			if c != nil {
-				pieces = append(pieces, *c)
-			}
-		}
-	}
-	return pieces
 }

@@ -57,6 +57,14 @@ type Manifest struct {
 	// was ahead of the server that was promoted. Such a snapshot is not restored
 	// unless that is asked for.
 	Diverged topology.GTIDSet `json:"diverged,omitzero"`
+	// Checked says that its objects were read back before it was listed, and that its deltas say what they replace.
+	// Releases up to 0.3.0 did neither.
+	Checked bool `json:"checked,omitempty"`
+	// Damage says why the snapshot cannot be restored, from any store. It is not stored: a listing finds it out.
+	Damage string `json:"damage,omitempty"`
+	// Encrypted says whether it is, and Recipients for which public keys. Releases up to 0.3.0 did not record these.
+	Encrypted  bool     `json:"encrypted,omitempty"`
+	Recipients []string `json:"recipients,omitempty"`
 	// Warnings are sentences on what the snapshot cannot hold exactly.
 	Warnings []string `json:"warnings,omitempty"`
 }
@@ -123,6 +131,8 @@ type Chunk struct {
 type Delta struct {
 	Deletes *Chunk `json:"deletes,omitempty"` // rows with the key's columns alone
 	Upserts *Chunk `json:"upserts,omitempty"`
+	// Replaces is the sum of the rows that it deletes or overwrites; known in a snapshot that is Checked.
+	Replaces Sum `json:"replaces,omitzero"`
 	// Touches are the places in the table's Chunks that its keys belong to, as runs of
 	// first and last; known for a table that is Seekable.
 	Touches [][2]int `json:"touches,omitempty"`

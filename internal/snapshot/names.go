@@ -58,3 +58,17 @@ func TimeOfID(id string) (time.Time, error) {
 	at, _, _ := strings.Cut(id, "-")
 	return time.Parse(idTime, at)
 }
+
+// TablesText names some tables, and says how many more there are.
+func TablesText(tables []TableID) string {
+	const most = 5
+	var names []string
+	for _, id := range tables[:min(most, len(tables))] {
+		names = append(names, id.String())
+	}
+	text := strings.Join(names, ", ")
+	if more := len(tables) - most; more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}

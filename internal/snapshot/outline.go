@@ -58,8 +58,8 @@ func decodeOutline(body []byte, product, id string) (Manifest, error) {
 	}
 	return Manifest{ID: id, Product: product, Epoch: outline.Epoch, Started: began, Point: outline.Point,
 		Finished: cmp.Or(outline.Finished, outline.Point), StallMs: outline.StallMs, Totals: outline.Totals,
-		Physical: outline.Physical,
-		Full:     outline.Full, Diverged: outline.Diverged, Timeline: max(outline.Timeline, FirstTimeline), UUID: outline.UUID,
+		Physical: outline.Physical, Encrypted: true,
+		Full: outline.Full, Diverged: outline.Diverged, Timeline: max(outline.Timeline, FirstTimeline), UUID: outline.UUID,
 		GTIDs: outline.GTIDs}, nil
 }
 

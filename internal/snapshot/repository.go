@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -57,6 +58,7 @@ func (d *Repository) List(ctx context.Context) ([]StoredSnapshot, []error) {
 				all = append(all, StoredSnapshot{Manifest: m})
 				at = len(all) - 1
 			}
+			all[at].Damage = cmp.Or(all[at].Damage, m.Damage) // a store may lack the catalog that shows it
 			all[at].Places = append(all[at].Places, p.Name)
 		}
 	}

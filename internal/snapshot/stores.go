@@ -40,7 +40,7 @@ func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 		h := held[slices.IndexFunc(held, func(h StoredSnapshot) bool { return h.ID == k.ID })]
 		// Without the identity it is not known what an incremental snapshot consists of.
 		has := slices.ContainsFunc(here, func(m Manifest) bool { return m.ID == h.ID })
-		if has || slices.Contains(h.Places, p.Name) || h.Sealed() && !h.Full || slices.ContainsFunc(errs, unreadOf(h.ID)) {
+		if has || slices.Contains(h.Places, p.Name) || h.Sealed() && !h.Full || h.Damage != "" || slices.ContainsFunc(errs, unreadOf(h.ID)) {
 			continue
 		}
 		began := time.Now()

@@ -10,9 +10,18 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// loadSummary reads what a listing needs of a manifest: all but its Tables, which are megabytes for thousands of tables. Of one
-// that the codec cannot decrypt it returns the outline. It parses and checks the tables only if thorough is set.
+// loadSummary is readSummary with the snapshot's Damage.
 func loadSummary(ctx context.Context, store object.Store, codec *Codec, product, id string, thorough bool) (Manifest, error) {
+	m, err := readSummary(ctx, store, codec, product, id, thorough)
+	if err == nil {
+		m.Damage, err = listedDamage(ctx, store, codec, m)
+	}
+	return m, err
+}
+
+// readSummary reads what a listing needs of a manifest: all but its Tables, which are megabytes for thousands of tables. Of one
+// that the codec cannot decrypt it returns the outline. It parses and checks the tables only if thorough is set.
+func readSummary(ctx context.Context, store object.Store, codec *Codec, product, id string, thorough bool) (Manifest, error) {
 	key := ManifestKey(product, id)
 	o, err := store.Get(ctx, key)
 	if err != nil {
@@ -39,7 +48,8 @@ func loadSummary(ctx context.Context, store object.Store, codec *Codec, product,
 // decodeSummary decodes a manifest without parsing its tables. PutManifest indents its JSON, and no string of JSON holds a line
 // break: so two lines mark where they begin and end. ok is false for anything else, of which decodeManifest tells the fault.
 func decodeSummary(codec *Codec, body []byte, product, id string) (m Manifest, ok bool) {
-	if _, sealed, is := cutOutline(body); is {
+	_, sealed, encrypted := cutOutline(body)
+	if encrypted {
 		var err error
 		if body, err = codec.Open(sealed); err != nil {
 			return Manifest{}, false
@@ -51,6 +61,7 @@ func decodeSummary(codec *Codec, body []byte, product, id string) (m Manifest, o
 		return Manifest{}, false
 	}
 	m, err := decodeManifest(codec, slices.Concat(head, []byte(`"tables":null`), tail))
+	m.Encrypted = encrypted
 	withoutTotals := m
 	withoutTotals.Totals = Totals{}
 	return m, err == nil && withoutTotals.check(product, id) == nil

@@ -179,7 +179,7 @@ func caused(ctx context.Context, err error) error {
 	return err
 }
 
-// finish writes what refers to the rows: the manifest last of all.
+// finish writes what refers to the rows: the manifest last of all, and only if the rest passes its check.
 func finish(ctx context.Context, r TakeRequest, before *base, m *Manifest, schema Schema, catalog Catalog) error {
 	schemaPlain, err := json.Marshal(schema)
 	if err != nil {
@@ -207,6 +207,10 @@ func finish(ctx context.Context, r TakeRequest, before *base, m *Manifest, schem
 		if m.Catalog, err = put("catalog", catalogPlain); err != nil {
 			return fmt.Errorf("store the catalog: %w", err)
 		}
+	}
+	m.Checked, m.Encrypted, m.Recipients = true, r.Codec.Encrypts(), r.Codec.Recipients()
+	if err := readBack(ctx, r.Store, *m, catalog); err != nil {
+		return caused(ctx, fmt.Errorf("check what was stored: %w", err))
 	}
 	m.Finished = time.Now().UTC()
 	return PutManifest(ctx, r.Store, r.Codec, *m)

@@ -287,7 +287,7 @@ func TestTakeGivesWay(t *testing.T) {
 // TestTakesMemoryIsBounded: a table of many times its size goes through it.
 func TestTakesMemoryIsBounded(t *testing.T) {
 	most := uint64(0)
-	r := request(t, &fakeSource{rows: 400_000, size: 1000}, nowhere{})
+	r := request(t, &fakeSource{rows: 400_000, size: 1000}, objecttest.NewMemory())
 	r.Progress = func(Progress) {
 		var stats runtime.MemStats
 		runtime.ReadMemStats(&stats)
@@ -298,14 +298,6 @@ func TestTakesMemoryIsBounded(t *testing.T) {
 	assert.Greater(t, m.Totals.Bytes, int64(400_000_000))
 	assert.Less(t, most, uint64(160<<20))
 }
-
-// nowhere is a store that keeps nothing.
-type nowhere struct{ object.Store }
-
-func (nowhere) Upload(context.Context, string) (object.Upload, error) { return nowhere{}, nil }
-func (nowhere) Write(context.Context, []byte) error                   { return nil }
-func (nowhere) Commit(context.Context, object.Condition) error        { return nil }
-func (nowhere) Abort(context.Context) error                           { return nil }
 
 func TestTakeNamesWhatTheChainLacks(t *testing.T) {
 	r := request(t, &fakeSource{rows: 5, size: 10}, objecttest.NewMemory())

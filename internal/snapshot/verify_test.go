@@ -88,7 +88,10 @@ func TestAMissingPackIsFoundAndNamed(t *testing.T) {
 // The bytes are those that the catalog names, but the rows are not those that were read.
 func TestRowsThatAreNotThoseOfTheManifestAreFound(t *testing.T) {
 	ctx, codec := t.Context(), plainCodec(t)
-	sumOfTable := func(m *Manifest) { m.Tables[0].Sum.Add([]byte("another")) }
+	sumOfTable := func(m *Manifest) { // in a checked snapshot the catalog shows it already
+		m.Checked = false
+		m.Tables[0].Sum.Add([]byte("another"))
+	}
 	for name, c := range map[string]struct {
 		unlike func(*Manifest)
 		want   string

@@ -1,0 +1,150 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/failoverd/failoverd/internal/object"
+)
+
+// LoadCatalog reads the catalog of a snapshot and holds it against the manifest.
+func LoadCatalog(ctx context.Context, store object.Store, codec *Codec, m Manifest) (c Catalog, err error) {
+	if err = loadJSON(ctx, store, codec, m.Catalog, &c); err == nil {
+		err = c.check(m)
+	}
+	if err != nil {
+		return Catalog{}, fmt.Errorf("catalog of %s: %w", m.ID, err)
+	}
+	return c, nil
+}
+
+// check says whether the catalog can be the manifest's: it has the same tables, and the pieces of each add up.
+func (c Catalog) check(m Manifest) error {
+	summaries := make(map[TableID]TableSummary, len(m.Tables))
+	for _, t := range m.Tables {
+		summaries[t.TableID] = t
+	}
+	if len(summaries) != len(m.Tables) || len(c.Tables) != len(m.Tables) {
+		return fmt.Errorf("%w: %d tables, and %d in the manifest", ErrDamaged, len(c.Tables), len(m.Tables))
+	}
+	for _, t := range c.Tables {
+		summary, known := summaries[t.TableID]
+		if !known {
+			return fmt.Errorf("%w: table %s is not in the manifest, or is here twice", ErrDamaged, t.TableID)
+		}
+		delete(summaries, t.TableID)
+		if err := t.check(m, summary); err != nil {
+			return fmt.Errorf("%w: table %s: %w", ErrDamaged, t.TableID, err)
+		}
+	}
+	return nil
+}
+
+// check adds the pieces of a table up, and compares the result with its summary. No piece is read for that.
+func (t TableData) check(m Manifest, want TableSummary) error {
+	if t.lostPieces() {
+		return errors.New(lostPiecesText)
+	}
+	for _, piece := range t.pieces() {
+		if err := piece.checkPlace(m.Product); err != nil {
+			return err
+		}
+	}
+	var have TableSummary
+	for _, chunk := range t.Chunks {
+		have.Rows += chunk.Rows
+		have.Bytes += chunk.Raw
+		have.Sum.Join(chunk.Sum)
+	}
+	for _, d := range t.Deltas {
+		have.Sum.Part(d.Replaces)
+		have.Sum.Join(deref(d.Upserts).Sum)
+	}
+	switch {
+	case len(t.Deltas) == 0 && (have.Rows != want.Rows || have.Bytes != want.Bytes || have.Sum != want.Sum):
+		return fmt.Errorf("its chunks have %d rows of %d bytes with the sum %s, and it is to have %d of %d with %s",
+			have.Rows, have.Bytes, have.Sum, want.Rows, want.Bytes, want.Sum)
+	case m.Checked && have.Sum != want.Sum:
+		return fmt.Errorf("its chunks and deltas add up to the sum %s, and it is to have %s", have.Sum, want.Sum)
+	}
+	return nil
+}
+
+const lostPiecesText = "changed rows are missing, as in incremental snapshots of failoverd 0.3.0 and earlier"
+
+// lostPieces recognizes what releases up to 0.3.0 stored of more than deltaBytes of changed rows: in the place of every piece
+// they put the last one, or an empty one.
+func (t TableData) lostPieces() bool {
+	seen := map[Ref]bool{{}: true}
+	for _, piece := range (TableData{Deltas: t.Deltas}).pieces() {
+		if seen[piece.Ref] {
+			return true
+		}
+		seen[piece.Ref] = true
+	}
+	return false
+}
+
+// damageByCatalog remembers the answers of listedDamage by the catalog's SHA-256, for catalogs are large and a sweep lists every hour.
+var damageByCatalog sync.Map
+
+// listedDamage returns the Damage of a snapshot. It reads the catalog only where that can have lost pieces. A catalog that is
+// itself missing or damaged is left to those who need it: another store may have it.
+func listedDamage(ctx context.Context, store object.Store, codec *Codec, m Manifest) (string, error) {
+	if m.Checked || m.Full || m.Sealed() {
+		return "", nil
+	}
+	if damage, known := damageByCatalog.Load(m.Catalog.SHA256); known {
+		return damage.(string), nil
+	}
+	var withoutChunks struct {
+		Tables []struct {
+			TableID
+			Deltas []Delta `json:"deltas"`
+		} `json:"tables"`
+	}
+	if err := loadJSON(ctx, store, codec, m.Catalog, &withoutChunks); isDamage(err) || errors.Is(err, ErrSealed) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	var lost []TableID
+	for _, t := range withoutChunks.Tables {
+		if (TableData{Deltas: t.Deltas}).lostPieces() {
+			lost = append(lost, t.TableID)
+		}
+	}
+	damage := ""
+	if len(lost) > 0 {
+		damage = TablesText(lost) + ": " + lostPiecesText
+	}
+	damageByCatalog.Store(m.Catalog.SHA256, damage)
+	return damage, nil
+}
+
+// refsOf is everything that the snapshot refers to.
+func refsOf(m Manifest, c Catalog) []Ref {
+	refs := []Ref{m.Schema, m.Catalog}
+	for _, t := range c.Tables {
+		for _, piece := range t.pieces() {
+			refs = append(refs, piece.Ref)
+		}
+	}
+	return refs
+}
+
+// pieces are all that hold rows of the table.
+func (t TableData) pieces() []Chunk {
+	pieces := slices.Clone(t.Chunks)
+	for _, d := range t.Deltas {
+		for _, c := range []*Chunk{d.Deletes, d.Upserts} {
+			if c != nil {
+				pieces = append(pieces, *c)
+			}
+		}
+	}
+	return pieces
+}
