@@ -3,139 +3,192 @@ package snapshot
 import (
 	"encoding/binary"
 	"fmt"
+	"hash/maphash"
+	"slices"
 	"sync"
 )
 
-// tableCheck counts the rows of a table as they are after its deltas.
-type tableCheck struct {
+// TableCheck adds up the rows of a table as they are after its deltas, and compares them with the manifest. Its user passes it
+// the chunks that it reads anyway. Call ReadDeltas, then Count for any of the chunks, also concurrently, then Finish.
+type TableCheck struct {
 	table Table
 	wires []Wire
+	data  TableData
 	want  TableSummary
+	seeds [2]maphash.Seed
 
-	mu   sync.Mutex
-	have TableSummary
-	// latest is what the deltas make of a key, by its bytes; rows of chunks with one of
-	// these keys do not count.
-	latest map[string]keyState
-	// spoiled says that something of it could not be read, so that its totals mean nothing.
-	spoiled bool
+	// A pass counts the rows whose keyHash falls to it. There is one pass unless the deltas have more than keysPerPass rows.
+	pass, passes uint64
+	// changed are the keys of the deltas in this pass. Rows of chunks with one of these keys do not count.
+	changed map[keyHash]struct{}
+
+	mu      sync.Mutex
+	have    TableSummary
+	counted map[Ref]bool // in this pass
 }
 
-// keyState is a row in few bytes; gone says that the row does not exist.
-type keyState struct {
-	gone  bool
-	bytes int64
-	sum   Sum
+// keysPerPass bounds the memory of a TableCheck to about 300 MB.
+const keysPerPass = 7 << 20
+
+// keyHash stands for the key of a row.
+type keyHash [2]uint64
+
+// PieceReader passes the plain content of each piece to use, in order.
+type PieceReader func(pieces []Chunk, use func(piece Chunk, plain []byte) error) error
+
+// NewTableCheck returns the check of a table whose rows are in data.
+func NewTableCheck(t Table, data TableData, want TableSummary) *TableCheck {
+	rows := int64(0)
+	for _, piece := range (TableData{Deltas: data.Deltas}).pieces() {
+		rows += max(piece.Rows, 0)
+	}
+	return &TableCheck{table: t, wires: t.Wires(), data: data, want: want, passes: uint64(rows/keysPerPass) + 1,
+		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, counted: map[Ref]bool{}}
 }
 
-func newTableCheck(t Table, want TableSummary) *tableCheck {
-	return &tableCheck{table: t, wires: t.Wires(), want: want, latest: map[string]keyState{}}
-}
-
-func (c *tableCheck) spoil() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.spoiled = true
-}
-
-// overlay takes in a piece of a delta. They come in order.
-func (c *tableCheck) overlay(p part, plain []byte) error {
+// ReadDeltas counts the rows of the deltas. It reads the newest first, so that it must remember only the keys.
+func (c *TableCheck) ReadDeltas(read PieceReader) error {
+	if len(c.data.Deltas) == 0 {
+		return nil
+	}
 	if len(c.table.Key) == 0 {
 		return fmt.Errorf("a delta of a table without a key: %w", ErrDamaged)
 	}
-	wires, places := c.wires, c.table.Key
-	if p.deletes { // the key's columns alone
-		wires, places = make([]Wire, len(places)), make([]int, len(places))
-		for i, place := range c.table.Key {
-			wires[i], places[i] = c.wires[place], i
+	var pieces []Chunk
+	deletes := map[Ref]bool{}
+	for _, d := range slices.Backward(c.data.Deltas) {
+		if d.Upserts != nil {
+			pieces = append(pieces, *d.Upserts)
+		}
+		if d.Deletes != nil {
+			pieces, deletes[d.Deletes.Ref] = append(pieces, *d.Deletes), true
 		}
 	}
-	return c.rows(p.chunk, plain, wires, func(row []byte, fields [][]byte, sum Sum) error {
-		key, err := keyBytes(fields, places)
-		if err != nil {
-			return err
+	c.changed = map[keyHash]struct{}{}
+	keys := keyTable(c.table)
+	return read(pieces, func(piece Chunk, plain []byte) error {
+		layout, gone := c.table, deletes[piece.Ref]
+		if gone {
+			layout = keys
 		}
-		if p.deletes {
-			c.latest[key] = keyState{gone: true}
-		} else {
-			c.latest[key] = keyState{bytes: int64(len(row)), sum: sum}
-		}
-		return nil
+		return c.add(piece, plain, layout.Wires(), layout.Key, func(key keyHash) bool {
+			_, later := c.changed[key]
+			c.changed[key] = struct{}{}
+			return !later && !gone
+		})
 	})
 }
 
-// count counts the rows of a chunk.
-func (c *tableCheck) count(p part, plain []byte) error {
+// Count verifies a chunk, and counts those of its rows that no delta changes. A chunk that is passed again counts once.
+func (c *TableCheck) Count(chunk Chunk, plain []byte) error {
+	c.mu.Lock()
+	again := c.counted[chunk.Ref]
+	c.counted[chunk.Ref] = true
+	c.mu.Unlock()
+	if again {
+		return chunk.CheckRows(plain)
+	}
+	if len(c.data.Deltas) == 0 {
+		return c.add(chunk, plain, c.wires, nil, nil)
+	}
+	return c.add(chunk, plain, c.wires, c.table.Key, func(key keyHash) bool {
+		_, changed := c.changed[key]
+		return !changed
+	})
+}
+
+// Finish reads what Count was not given, and returns the number of rows. The error wraps ErrDamaged if the table is not what the
+// manifest says.
+func (c *TableCheck) Finish(read PieceReader) (rows int64, err error) {
+	defer func() { c.changed = nil }()
+	var left []Chunk
+	listed := map[Ref]bool{}
+	for _, chunk := range c.data.Chunks {
+		if listed[chunk.Ref] {
+			return 0, fmt.Errorf("%s is in its catalog twice: %w", chunk.Ref, ErrDamaged)
+		}
+		switch listed[chunk.Ref] = true; {
+		case c.counted[chunk.Ref]:
+		case len(c.data.Deltas) == 0: // all of its rows count
+			c.have.join(TableSummary{Rows: chunk.Rows, Bytes: chunk.Raw, Sum: chunk.Sum})
+		default:
+			left = append(left, chunk)
+		}
+	}
+	err = read(left, c.Count)
+	for c.pass++; c.pass < c.passes && err == nil; c.pass++ {
+		clear(c.counted)
+		if err = c.ReadDeltas(read); err == nil {
+			err = read(c.data.Chunks, c.Count)
+		}
+	}
+	if err == nil && (c.have.Rows != c.want.Rows || c.have.Bytes != c.want.Bytes || c.have.Sum != c.want.Sum) {
+		err = fmt.Errorf("it has %d rows of %d bytes with the sum %s, and is to have %d of %d with %s: %w",
+			c.have.Rows, c.have.Bytes, c.have.Sum, c.want.Rows, c.want.Bytes, c.want.Sum, ErrDamaged)
+	}
+	return c.have.Rows, err
+}
+
+// add verifies a piece, and adds the rows of this pass for whose key counts is true. Without key columns it adds all rows.
+func (c *TableCheck) add(piece Chunk, plain []byte, wires []Wire, keyColumns []int, counts func(keyHash) bool) error {
 	var have TableSummary
-	err := c.rows(p.chunk, plain, c.wires, func(row []byte, fields [][]byte, sum Sum) error {
-		if len(c.latest) > 0 { // there are no more writes to it
-			key, err := keyBytes(fields, c.table.Key)
-			if err != nil {
+	var fields [][]byte
+	var key []byte
+	err := piece.eachRow(plain, func(row []byte, sum Sum) (err error) {
+		if fields, err = SplitRow(row, wires, fields); err != nil {
+			return fmt.Errorf("%w: %w", ErrDamaged, err)
+		}
+		if len(keyColumns) > 0 {
+			if key, err = appendKey(key[:0], fields, keyColumns); err != nil {
 				return err
 			}
-			if _, changed := c.latest[key]; changed {
+			hash := keyHash{maphash.Bytes(c.seeds[0], key), maphash.Bytes(c.seeds[1], key)}
+			if hash[0]%c.passes != c.pass || !counts(hash) {
 				return nil
 			}
 		}
-		have.Rows++
-		have.Bytes += int64(len(row))
-		have.Sum.Join(sum)
+		have.join(TableSummary{Rows: 1, Bytes: int64(len(row)), Sum: sum})
 		return nil
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.have.Rows += have.Rows
-	c.have.Bytes += have.Bytes
-	c.have.Sum.Join(have.Sum)
+	c.have.join(have)
 	return err
 }
 
-// rows gives every row to yield, and compares the piece with what is said of it.
-func (c *tableCheck) rows(chunk Chunk, plain []byte, wires []Wire, yield func(row []byte, fields [][]byte, sum Sum) error) error {
-	var have Chunk
-	var fields [][]byte
-	err := EachRow(plain, func(row []byte) (err error) {
-		if fields, err = SplitRow(row, wires, fields); err != nil {
-			return fmt.Errorf("row %d: %w: %w", have.Rows+1, ErrDamaged, err)
-		}
+func (s *TableSummary) join(more TableSummary) {
+	s.Rows += more.Rows
+	s.Bytes += more.Bytes
+	s.Sum.Join(more.Sum)
+}
+
+// CheckRows verifies the number, size and sum of the rows in a piece's plain content. The error wraps ErrDamaged.
+func (c Chunk) CheckRows(plain []byte) error {
+	return c.eachRow(plain, func([]byte, Sum) error { return nil })
+}
+
+// eachRow is CheckRows that also passes each row and its sum to yield.
+func (c Chunk) eachRow(plain []byte, yield func(row []byte, sum Sum) error) error {
+	var have TableSummary
+	err := EachRow(plain, func(row []byte) error {
 		sum := sumOf(row)
-		have.Rows++
-		have.Raw += int64(len(row))
-		have.Sum.Join(sum)
-		return yield(row, fields, sum)
+		have.join(TableSummary{Rows: 1, Bytes: int64(len(row)), Sum: sum})
+		return yield(row, sum)
 	})
-	if err == nil && (have.Rows != chunk.Rows || have.Raw != chunk.Raw || have.Sum != chunk.Sum) {
+	if err == nil && (have.Rows != c.Rows || have.Bytes != c.Raw || have.Sum != c.Sum) {
 		err = fmt.Errorf("%d rows of %d bytes with the sum %s, and it is to have %d of %d with %s: %w",
-			have.Rows, have.Raw, have.Sum, chunk.Rows, chunk.Raw, chunk.Sum, ErrDamaged)
+			have.Rows, have.Bytes, have.Sum, c.Rows, c.Raw, c.Sum, ErrDamaged)
 	}
 	return err
 }
 
-// differs says in words how the table is not what the manifest says; empty if it is,
-// or if a part of it, which was named, is not.
-func (c *tableCheck) differs() string {
-	for _, state := range c.latest {
-		if !state.gone {
-			c.have.Rows++
-			c.have.Bytes += state.bytes
-			c.have.Sum.Join(state.sum)
-		}
-	}
-	if c.spoiled || c.have.Rows == c.want.Rows && c.have.Bytes == c.want.Bytes && c.have.Sum == c.want.Sum {
-		return ""
-	}
-	return fmt.Sprintf("it has %d rows of %d bytes with the sum %s, and is to have %d of %d with %s",
-		c.have.Rows, c.have.Bytes, c.have.Sum, c.want.Rows, c.want.Bytes, c.want.Sum)
-}
-
-// keyBytes tells a row from all others of its table.
-func keyBytes(fields [][]byte, places []int) (string, error) {
-	var key []byte
+// appendKey appends what tells a row from all others of its table.
+func appendKey(key []byte, fields [][]byte, places []int) ([]byte, error) {
 	for _, place := range places {
 		if fields[place] == nil {
-			return "", fmt.Errorf("a key without a value: %w", ErrDamaged)
+			return nil, fmt.Errorf("a key without a value: %w", ErrDamaged)
 		}
 		key = append(binary.AppendUvarint(key, uint64(len(fields[place]))), fields[place]...)
 	}
-	return string(key), nil
+	return key, nil
 }

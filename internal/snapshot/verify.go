@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/failoverd/failoverd/internal/object"
 )
@@ -103,9 +104,16 @@ func (v *verifying) damage(d Damage) {
 
 // part is one piece of a table's rows.
 type part struct {
-	table   *tableCheck
-	chunk   Chunk
-	deletes bool
+	table *verifiedTable
+	chunk Chunk
+}
+
+// verifiedTable is a table whose pieces are read. Its check is nil unless rows are counted.
+type verifiedTable struct {
+	id    TableID
+	check *TableCheck
+	// spoiled says that something of it could not be read, so that its totals mean nothing.
+	spoiled atomic.Bool
 }
 
 // shallow counts no rows. In a deep verification, which is then that of a physical base, it opens the pieces.
@@ -113,7 +121,7 @@ func (v *verifying) shallow(ctx context.Context, store object.Store, catalog Cat
 	var parts []part
 	for _, t := range catalog.Tables {
 		for _, c := range t.pieces() {
-			parts = append(parts, part{table: &tableCheck{table: Table{Database: t.Database, Name: t.Name}}, chunk: c})
+			parts = append(parts, part{table: &verifiedTable{id: t.TableID}, chunk: c})
 		}
 	}
 	return v.read(ctx, store, parts, func(p part, plain []byte) error { return p.chunk.CheckFileBytes(plain) })
@@ -129,7 +137,7 @@ func (v *verifying) deep(ctx context.Context, store object.Store, m Manifest, sc
 	for _, t := range m.Tables {
 		summaries[t.TableID] = t
 	}
-	var checks []*tableCheck
+	var checked []*verifiedTable
 	var chunks []part
 	for _, data := range catalog.Tables {
 		table, known := tables[data.TableID]
@@ -137,35 +145,55 @@ func (v *verifying) deep(ctx context.Context, store object.Store, m Manifest, sc
 			v.damage(Damage{Table: data.TableID, What: "it is not in the schema"})
 			continue
 		}
-		check := newTableCheck(table, summaries[data.TableID])
-		checks = append(checks, check)
-		for _, d := range data.Deltas {
-			for _, p := range []part{{check, deref(d.Deletes), true}, {check, deref(d.Upserts), false}} {
-				if p.chunk.Bytes == 0 {
-					continue
-				}
-				if err := v.read(ctx, store, []part{p}, check.overlay); err != nil {
-					return err
-				}
-			}
+		t := &verifiedTable{id: data.TableID, check: NewTableCheck(table, data, summaries[data.TableID])}
+		checked = append(checked, t)
+		if err := v.foundIn(t, t.check.ReadDeltas(v.reader(ctx, store, t))); err != nil {
+			return err
 		}
 		if what := gapIn(table, data.Chunks); what != "" {
 			v.damage(Damage{Table: data.TableID, What: what})
 		}
 		for _, c := range data.Chunks {
-			chunks = append(chunks, part{table: check, chunk: c})
+			chunks = append(chunks, part{table: t, chunk: c})
 		}
 	}
-	if err := v.read(ctx, store, chunks, func(p part, plain []byte) error { return p.table.count(p, plain) }); err != nil {
+	if err := v.read(ctx, store, chunks, func(p part, plain []byte) error { return p.table.check.Count(p.chunk, plain) }); err != nil {
 		return err
 	}
-	for _, check := range checks {
-		if what := check.differs(); what != "" {
-			v.damage(Damage{Table: check.table.ID(), What: what})
+	for _, t := range checked {
+		if t.spoiled.Load() {
+			continue
 		}
-		v.report.Rows += check.have.Rows
+		rows, err := t.check.Finish(v.reader(ctx, store, t))
+		if err := v.foundIn(t, err); err != nil {
+			return err
+		}
+		v.report.Rows += rows
 	}
 	return nil
+}
+
+// foundIn notes damage to a table as a whole, and returns what else went wrong.
+func (v *verifying) foundIn(t *verifiedTable, err error) error {
+	if !isDamage(err) {
+		return err
+	}
+	if !t.spoiled.Swap(true) {
+		v.damage(Damage{Table: t.id, What: err.Error()})
+	}
+	return nil
+}
+
+// reader reads pieces of a table one after the other. It notes those that are damaged, and goes on.
+func (v *verifying) reader(ctx context.Context, store object.Store, t *verifiedTable) PieceReader {
+	return func(pieces []Chunk, use func(Chunk, []byte) error) error {
+		for _, piece := range pieces {
+			if err := v.read(ctx, store, []part{{t, piece}}, func(p part, plain []byte) error { return use(p.chunk, plain) }); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 }
 
 func deref(c *Chunk) Chunk {
@@ -197,11 +225,11 @@ func (v *verifying) read(ctx context.Context, store object.Store, parts []part, 
 		if err == nil {
 			return nil
 		}
-		p.table.spoil()
+		p.table.spoiled.Store(true)
 		if !isDamage(err) {
-			return fmt.Errorf("table %s: %s: %w", p.table.table.ID(), p.chunk.Ref, err)
+			return fmt.Errorf("table %s: %s: %w", p.table.id, p.chunk.Ref, err)
 		}
-		v.damage(Damage{Table: p.table.table.ID(), Place: p.chunk.Ref, What: err.Error()})
+		v.damage(Damage{Table: p.table.id, Place: p.chunk.Ref, What: err.Error()})
 		return nil
 	})
 }

@@ -56,6 +56,9 @@ type tableWork struct {
 	summary snapshot.TableSummary
 	chunks  []batch
 	deltas  []batch
+	rows    *storedRows
+	// resumed means that an earlier attempt has loaded some of the table.
+	resumed bool
 	// hasDeltas means that the snapshot has deltas for the table, so that the row count must be checked at the end.
 	hasDeltas bool
 	running   int // tasks in progress
@@ -86,7 +89,7 @@ func remainingWork(tables []snapshot.Table, data map[snapshot.TableID]snapshot.T
 		}
 		w.chunks = slices.DeleteFunc(chunkBatches(d.Chunks), isDone)
 		w.deltas = slices.DeleteFunc(deltaBatches(d.Deltas), isDone)
-		w.indexed = before.Indexed
+		w.indexed, w.resumed = before.Indexed, before.Indexed || len(before.Pieces) > 0
 		all = append(all, w)
 	}
 	slices.SortStableFunc(all, func(a, b *tableWork) int { return cmp.Compare(b.bytes, a.bytes) })

@@ -11,6 +11,7 @@ type Contents struct {
 	Job    Job
 	choice Choice
 	stored metadata
+	tables map[snapshot.TableID]snapshot.Table
 }
 
 // TableRows is a table's rows: those of Base, changed by each of Deltas in order. Count rows are there in the end.
@@ -26,27 +27,31 @@ type DeltaRows struct{ Deletes, Upserts Rows }
 // Contents reads the definitions of the chosen snapshot, and where its rows are.
 func (c Choice) Contents(ctx context.Context) (Contents, error) {
 	stored, err := readMetadata(ctx, c.From.Store, c.codec, c.Manifest)
-	return Contents{Job: stored.job, choice: c, stored: stored}, err
+	tables := map[snapshot.TableID]snapshot.Table{}
+	for _, t := range stored.job.Schema.Tables {
+		tables[t.ID()] = t
+	}
+	return Contents{Job: stored.job, choice: c, stored: stored, tables: tables}, err
 }
 
-// Rows returns iterators that download and verify the rows of a table when they are called.
+// Rows returns iterators that download and verify the rows of a table when they are called. Base fails at its end unless the
+// table, after its deltas, has the count and sum of the manifest.
 func (c Contents) Rows(ctx context.Context, id snapshot.TableID) TableRows {
-	rowsOf := func(chunks ...*snapshot.Chunk) Rows {
-		return func(yield func(row []byte) error) error {
-			if len(chunks) == 0 || chunks[0] == nil {
-				return nil
-			}
-			return eachChunk(ctx, c.choice.From.Store, c.choice.codec, chunks, func(plain []byte) error { return snapshot.EachRow(plain, yield) })
+	stored, data := c.stored.rowsOf(c.choice.From.Store, c.choice.codec, c.tables[id]), c.stored.data[id]
+	rows := TableRows{Count: c.stored.summaries[id].Rows, Base: func(yield func(row []byte) error) error {
+		if err := stored.chunks(ctx, data.Chunks)(yield); err != nil {
+			return err
 		}
+		return stored.verify(ctx)
+	}}
+	side := func(piece *snapshot.Chunk) Rows {
+		if piece == nil {
+			return func(func(row []byte) error) error { return nil }
+		}
+		return stored.delta(ctx, piece)
 	}
-	data := c.stored.data[id]
-	chunks := make([]*snapshot.Chunk, len(data.Chunks))
-	for i := range chunks {
-		chunks[i] = &data.Chunks[i]
-	}
-	rows := TableRows{Base: rowsOf(chunks...), Count: c.stored.summaries[id].Rows}
 	for _, d := range data.Deltas {
-		rows.Deltas = append(rows.Deltas, DeltaRows{Deletes: rowsOf(d.Deletes), Upserts: rowsOf(d.Upserts)})
+		rows.Deltas = append(rows.Deltas, DeltaRows{Deletes: side(d.Deletes), Upserts: side(d.Upserts)})
 	}
 	return rows
 }

@@ -101,6 +101,7 @@ func (r *loader) run(ctx context.Context) error {
 	r.endPhase("begin")
 	r.tables = remainingWork(metadata.job.Schema.Tables, metadata.data, metadata.summaries, done)
 	for _, w := range r.tables {
+		w.rows = metadata.rowsOf(r.Store, r.Codec, w.table)
 		r.progress.Total += w.bytes
 		r.report.Rows += w.summary.Rows
 	}
@@ -257,41 +258,28 @@ func (r *loader) waitForTask() (t task, left bool) {
 }
 
 // runTask loads the task's batch or, without one, builds the table's indexes.
-// Before it indexes a table that has deltas, it checks the row count.
+// Before it indexes a table, it checks the sum of the delivered rows, and after deltas also the row count at the server.
 func (r *loader) runTask(ctx context.Context, t task) error {
 	switch {
 	case t.batch == nil:
+		if err := t.rows.verify(ctx); err != nil {
+			return err
+		}
 		if t.hasDeltas {
 			rows, err := r.Target.Count(ctx, t.table.ID())
 			if err != nil {
 				return err
 			}
 			if rows != t.summary.Rows {
-				return fmt.Errorf("it has %d rows after the restore, and the snapshot recorded %d; \"failoverd backup verify PRODUCT SNAPSHOT\" "+
-					"checks the snapshot: %w", rows, t.summary.Rows, snapshot.ErrDamaged)
+				return fmt.Errorf("it has %d rows after the restore, and the snapshot recorded %d", rows, t.summary.Rows)
 			}
 		}
 		return r.Target.Index(ctx, t.table)
 	case t.batch.delta != nil:
 		d := t.batch.delta
-		return r.Target.Apply(ctx, t.table, t.batch.name, r.rows(ctx, d.Deletes), r.rows(ctx, d.Upserts))
+		return r.Target.Apply(ctx, t.table, t.batch.name, t.rows.delta(ctx, d.Deletes), t.rows.delta(ctx, d.Upserts))
 	}
-	chunks := make([]*snapshot.Chunk, len(t.batch.chunks))
-	for i := range t.batch.chunks {
-		chunks[i] = &t.batch.chunks[i]
-	}
-	return r.Target.Load(ctx, t.table, t.batch.name, r.rows(ctx, chunks...))
-}
-
-// rows returns an iterator that downloads the chunks and yields their verified rows. It ignores nil chunks, and is nil if all are nil.
-func (r *loader) rows(ctx context.Context, chunks ...*snapshot.Chunk) Rows {
-	chunks = slices.DeleteFunc(chunks, func(c *snapshot.Chunk) bool { return c == nil })
-	if len(chunks) == 0 {
-		return nil
-	}
-	return func(yield func(row []byte) error) error {
-		return eachChunk(ctx, r.Store, r.Codec, chunks, func(plain []byte) error { return snapshot.EachRow(plain, yield) })
-	}
+	return r.Target.Load(ctx, t.table, t.batch.name, t.rows.chunks(ctx, t.batch.chunks))
 }
 
 // inParallel runs work in r.Workers goroutines. The first error cancels the others and is returned.

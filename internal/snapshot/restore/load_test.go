@@ -221,7 +221,7 @@ func TestWhatIsDamagedIsNotRestored(t *testing.T) {
 			_ = store.Delete(context.Background(), made.Data.Chunks[0].Key)
 		}, "w0-000001"},
 		"a delta's rows": {func(_ *objecttest.Memory, made *storedCopy) { made.Tables[0].Rows, made.Totals.Rows = 77, 77 },
-			"the snapshot recorded 77"},
+			"is to have 77"},
 		"a later format": {func(_ *objecttest.Memory, made *storedCopy) { made.Format++ }, "has format"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,0 +1,64 @@
+package restore
+
+import (
+	"context"
+	"sync"
+
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// storedRows delivers the rows of one table, to a server or to an export, and adds up what it delivers.
+type storedRows struct {
+	store object.Store
+	codec *snapshot.Codec
+	check *snapshot.TableCheck
+
+	deltasRead sync.Once
+	deltasErr  error
+}
+
+func (m metadata) rowsOf(store object.Store, codec *snapshot.Codec, t snapshot.Table) *storedRows {
+	return &storedRows{store: store, codec: codec, check: snapshot.NewTableCheck(t, m.data[t.ID()], m.summaries[t.ID()])}
+}
+
+// chunks returns an iterator over the verified rows of some chunks. It may be called again, as when a statement is repeated.
+func (s *storedRows) chunks(ctx context.Context, chunks []snapshot.Chunk) Rows {
+	return func(yield func(row []byte) error) error {
+		if err := s.readDeltas(ctx); err != nil {
+			return err
+		}
+		return eachChunk(ctx, s.store, s.codec, chunks, s.check.Count, func(plain []byte) error { return snapshot.EachRow(plain, yield) })
+	}
+}
+
+// delta returns an iterator over the verified rows of one side of a delta, or nil if the delta lacks that side.
+func (s *storedRows) delta(ctx context.Context, piece *snapshot.Chunk) Rows {
+	if piece == nil {
+		return nil
+	}
+	return func(yield func(row []byte) error) error {
+		return eachChunk(ctx, s.store, s.codec, []snapshot.Chunk{*piece}, snapshot.Chunk.CheckRows,
+			func(plain []byte) error { return snapshot.EachRow(plain, yield) })
+	}
+}
+
+// verify compares the count and sum of the rows, after the deltas, with the manifest. It follows the last call of chunks.
+func (s *storedRows) verify(ctx context.Context) error {
+	err := s.readDeltas(ctx)
+	if err == nil {
+		_, err = s.check.Finish(s.reader(ctx))
+	}
+	return err
+}
+
+func (s *storedRows) readDeltas(ctx context.Context) error {
+	s.deltasRead.Do(func() { s.deltasErr = s.check.ReadDeltas(s.reader(ctx)) })
+	return s.deltasErr
+}
+
+func (s *storedRows) reader(ctx context.Context) snapshot.PieceReader {
+	return func(pieces []snapshot.Chunk, use func(snapshot.Chunk, []byte) error) error {
+		return eachChunk(ctx, s.store, s.codec, pieces, use, func([]byte) error { return nil })
+	}
+}
