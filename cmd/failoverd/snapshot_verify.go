@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/backup"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
 func (c *cli) snapshotVerifyCommand() *cobra.Command {
@@ -109,30 +109,19 @@ func (c *cli) verify(ctx context.Context, repository *snapshot.Repository, m sna
 // verifySnapshot reads a snapshot from one store alone. has is false where it is not there.
 func verifySnapshot(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore, id string,
 	deep bool) (v verified, has bool, err error) {
-	v = verified{Store: p.Name, ID: id, Deep: deep, Damages: []string{}}
-	m, err := snapshot.Load(ctx, p.Store, repository.Codec, repository.Product, id)
-	switch {
-	case errors.Is(err, object.ErrNotFound):
+	report, err := backup.VerifySnapshot(ctx, repository, p, id, deep)
+	v = verified{Store: p.Name, ID: id, Deep: deep, Pieces: report.Pieces, Bytes: report.Bytes, Rows: report.Rows, Damages: []string{}}
+	if errors.Is(err, object.ErrNotFound) {
 		return v, false, nil
-	case errors.Is(err, snapshot.ErrDamaged):
-		v.Damages = append(v.Damages, err.Error())
-		return v, true, nil
-	case err != nil:
-		return v, false, err
 	}
-	report, err := snapshot.Verify(ctx, p.Store, repository.Codec, m, deep)
-	if err != nil && !errors.Is(err, snapshot.ErrDamaged) {
-		return v, true, err
-	}
-	v.Pieces, v.Bytes, v.Rows = report.Pieces, report.Bytes, report.Rows
 	for _, d := range report.Damages {
 		v.Damages = append(v.Damages, d.String())
 	}
-	return v, true, nil
+	return v, true, err
 }
 
 func verifyLog(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore) (*verifiedLog, error) {
-	found, err := binlog.Scrub(ctx, p.Store, repository.Codec, repository.Product, func(binlog.SegmentID) bool { return true })
+	found, err := backup.VerifyLog(ctx, repository, p, func(binlog.SegmentID) bool { return true })
 	if err != nil {
 		return nil, err
 	}
@@ -143,11 +132,10 @@ func verifyLog(ctx context.Context, repository *snapshot.Repository, p snapshot.
 	for _, damage := range found.Damages {
 		log.Damages = append(log.Damages, damage.Error())
 	}
-	broken, err := restore.CheckLog(ctx, repository, p)
-	if broken != nil {
-		log.Damages = append(log.Damages, "a restore from this store alone is refused: "+broken.Error())
+	if found.Refusal != nil {
+		log.Damages = append(log.Damages, "a restore from this store alone is refused: "+found.Refusal.Error())
 	}
-	return log, err
+	return log, nil
 }
 
 func (c *cli) printVerified(v verified, has bool, spent time.Duration) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
@@ -136,21 +135,4 @@ func (c *Runner) lockFor(ctx context.Context, t TakeOptions) (release func(), er
 		return nil, errors.New("base.dir is not set: name a directory with room for all of the server's files")
 	}
 	return func() {}, nil
-}
-
-// scrubBase reads the newest physical base of a store, if there is one.
-func (c *Runner) scrubBase(ctx context.Context, p snapshot.NamedStore) []error {
-	manifests, _ := c.Repository.ListIn(ctx, p) // the scrub of the snapshot reports what cannot be read
-	if manifests = slices.DeleteFunc(manifests, snapshot.Manifest.Logical); len(manifests) == 0 {
-		return nil
-	}
-	newest := manifests[len(manifests)-1]
-	damages, err := snapshot.ScrubListed(ctx, p.Store, c.Repository.Codec, newest)
-	if len(damages) > 0 {
-		err = fmt.Errorf("physical base %s: %s", newest.ID, damages[0])
-	}
-	if err != nil {
-		return []error{err}
-	}
-	return nil
 }

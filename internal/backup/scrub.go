@@ -10,7 +10,6 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
 // scrub looks for what was damaged in the stores.
@@ -27,7 +26,7 @@ func (s *Service) scrub(ctx context.Context) {
 func (c *Runner) Scrub(ctx context.Context) error {
 	var failures []string
 	for _, p := range c.Repository.Places {
-		for _, err := range slices.Concat(c.scrubSnapshot(ctx, p), c.scrubBase(ctx, p), c.scrubLog(ctx, p)) {
+		for _, err := range slices.Concat(c.scrubSnapshots(ctx, p), c.scrubLog(ctx, p)) {
 			failures = append(failures, fmt.Sprintf("store %s: %v", p.Name, err))
 		}
 	}
@@ -37,32 +36,58 @@ func (c *Runner) Scrub(ctx context.Context) error {
 	return nil
 }
 
-// scrubSnapshot reads the newest snapshot of a store. If that is damaged, a full one is taken at once.
-func (c *Runner) scrubSnapshot(ctx context.Context, p snapshot.NamedStore) []error {
+// scrubSnapshots verifies the newest logical snapshot of a store, and its newest physical base.
+func (c *Runner) scrubSnapshots(ctx context.Context, p snapshot.NamedStore) []error {
 	manifests, errs := c.Repository.ListIn(ctx, p)
-	if manifests = slices.DeleteFunc(manifests, func(m snapshot.Manifest) bool { return m.Physical }); len(manifests) == 0 {
-		return errs
+	newest := map[bool]snapshot.Manifest{}
+	for _, m := range manifests {
+		newest[m.Physical] = m
 	}
-	newest := manifests[len(manifests)-1]
-	if newest.Sealed() {
-		c.Logger.Warn("the scrub cannot read the snapshot without the identity, and only compares its size", "store", p.Name, "id", newest.ID)
+	for _, m := range []snapshot.Manifest{newest[false], newest[true]} {
+		if m.ID == "" {
+			continue
+		}
+		damage, err := c.damageOf(ctx, p, m)
+		switch {
+		case err != nil:
+			errs = append(errs, err)
+		case damage != "" && m.Physical:
+			errs = append(errs, fmt.Errorf("physical base %s: %s", m.ID, damage))
+		case damage != "":
+			errs = append(errs, c.noteDamaged(p, m, damage))
+		}
 	}
-	damages, err := snapshot.ScrubListed(ctx, p.Store, c.Repository.Codec, newest)
-	if err != nil {
-		errs = append(errs, err)
+	return errs
+}
+
+// damageOf returns the first damage of a listed snapshot, or "".
+func (c *Runner) damageOf(ctx context.Context, p snapshot.NamedStore, m snapshot.Manifest) (string, error) {
+	if m.Sealed() {
+		c.Logger.Warn("the scrub cannot read the snapshot without the identity, and only compares its size", "store", p.Name, "id", m.ID)
+		_, err := snapshot.OwnData(ctx, p.Store, m)
+		if errors.Is(err, snapshot.ErrDamaged) {
+			return err.Error(), nil
+		}
+		return "", err
 	}
-	if len(damages) == 0 {
-		return errs
+	report, err := VerifySnapshot(ctx, c.Repository, p, m.ID, true)
+	if len(report.Damages) > 0 {
+		return report.Damages[0].String(), nil
 	}
+	return "", err
+}
+
+// noteDamaged keeps the next snapshot from building on m, and has it taken at once. It returns the damage as an error.
+func (c *Runner) noteDamaged(p snapshot.NamedStore, m snapshot.Manifest, damage string) error {
 	c.mu.Lock()
 	if c.damaged == nil {
 		c.damaged = map[string]bool{}
 	}
-	c.damaged[newest.ID] = true
+	c.damaged[m.ID] = true
 	c.mu.Unlock()
-	damage := fmt.Errorf("snapshot %s: %s", newest.ID, damages[0])
-	c.noteLogDamage(p.Name, damage)
-	return append(errs, damage)
+	err := fmt.Errorf("snapshot %s: %s", m.ID, damage)
+	c.noteLogDamage(p.Name, err)
+	return err
 }
 
 // logScrubs is how far the scrubs of a store's binary log are.
@@ -79,12 +104,12 @@ func (l logScrubs) due(id binlog.SegmentID) bool {
 	return id.Seq > l.last[id.Timeline] || id.Seq%scrubRounds == l.rounds%scrubRounds
 }
 
-// scrubLog reads the segments that are due, and then the log that a restore of the newest snapshot needs.
+// scrubLog verifies the binary log of a store, with the segments that are due.
 func (c *Runner) scrubLog(ctx context.Context, p snapshot.NamedStore) (errs []error) {
 	c.mu.Lock()
 	before := c.scrubs[p.Name]
 	c.mu.Unlock()
-	found, err := binlog.Scrub(ctx, p.Store, c.Repository.Codec, c.Repository.Product, before.due)
+	found, err := VerifyLog(ctx, c.Repository, p, before.due)
 	if err != nil {
 		return []error{err}
 	}
@@ -100,16 +125,12 @@ func (c *Runner) scrubLog(ctx context.Context, p snapshot.NamedStore) (errs []er
 	if len(found.Damages) > 0 {
 		errs = append(errs, fmt.Errorf("%w (faults in the binary log: %d)", found.Damages[0], len(found.Damages)))
 	}
-	broken, err := restore.CheckLog(ctx, c.Repository, p)
-	if err != nil {
-		return append(errs, err)
-	}
-	if broken == nil && len(found.Damages) > 0 && c.Repository.Codec.OnlyEncrypts() {
+	if found.Refusal == nil && len(found.Damages) > 0 && c.Repository.Codec.OnlyEncrypts() {
 		c.noteLogDamage(p.Name, found.Damages[0]) // it is not known here whether a restore needs that segment
 	}
-	if broken != nil {
-		c.noteLogDamage(p.Name, broken)
-		errs = append(errs, fmt.Errorf("a restore from it is refused: %w", broken))
+	if found.Refusal != nil {
+		c.noteLogDamage(p.Name, found.Refusal)
+		errs = append(errs, fmt.Errorf("a restore from it is refused: %w", found.Refusal))
 	}
 	return errs
 }

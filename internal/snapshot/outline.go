@@ -63,9 +63,9 @@ func decodeOutline(body []byte, product, id string) (Manifest, error) {
 		GTIDs: outline.GTIDs}, nil
 }
 
-// ownData returns the objects that a sealed, full snapshot wrote. Their checksums are encrypted, but their size is known: the
+// OwnData returns the objects that a sealed, full snapshot wrote. Their checksums are encrypted, but their size is known: the
 // error is ErrDamaged when they are smaller than what was written.
-func ownData(ctx context.Context, store object.Store, m Manifest) ([]object.Entry, error) {
+func OwnData(ctx context.Context, store object.Store, m Manifest) ([]object.Entry, error) {
 	prefix := DataPrefix(m.Product, m.ID)
 	entries, err := store.List(ctx, prefix)
 	if err != nil {

@@ -144,7 +144,7 @@ func copySealed(ctx context.Context, from, to object.Store, manifest []byte, pro
 	if !m.Full {
 		return fmt.Errorf("it refers to other snapshots: %w", ErrSealed)
 	}
-	entries, err := ownData(ctx, from, m)
+	entries, err := OwnData(ctx, from, m)
 	if err != nil {
 		return err
 	}

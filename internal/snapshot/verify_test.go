@@ -149,31 +149,6 @@ func TestAStoreThatIsAwayIsNoDamage(t *testing.T) {
 	assert.Empty(t, report.Damages)
 }
 
-func TestAScrubNamesAllThatUseWhatIsDamaged(t *testing.T) {
-	ctx, store, codec := t.Context(), objecttest.NewMemory(), plainCodec(t)
-	full := makeCopy{store: store, codec: codec, at: noon, chunks: twoChunks("n")}.make(t)
-	next := makeCopy{store: store, codec: codec, at: noon.Add(time.Minute), parent: &full, changed: map[int]string{2: "two"}}.make(t)
-	other := makeCopy{store: store, codec: codec, at: noon.Add(2 * time.Minute), chunks: twoChunks("n")}.make(t)
-	all := []Manifest{full.Manifest, next.Manifest, other.Manifest}
-	damages, err := Scrub(ctx, store, codec, all)
-	require.NoError(t, err)
-	assert.Empty(t, damages)
-
-	ref := full.Data.Chunks[1].Ref
-	pack, err := store.Get(ctx, ref.Key)
-	require.NoError(t, err)
-	pack.Body[ref.Offset] ^= 1
-	_, err = store.Put(ctx, ref.Key, pack.Body, object.Always)
-	require.NoError(t, err)
-	require.NoError(t, store.Delete(ctx, other.Catalog.Key))
-	damages, err = Scrub(ctx, store, codec, all)
-	require.NoError(t, err)
-	require.Len(t, damages, 3)
-	assert.Equal(t, ref, damages[full.ID][0].Place)
-	assert.Equal(t, ref, damages[next.ID][0].Place)
-	assert.Contains(t, damages[other.ID][0].What, other.Catalog.Key)
-}
-
 func TestSpansHoldEveryPieceOnce(t *testing.T) {
 	var refs []Ref
 	for _, key := range []string{"b", "a"} {

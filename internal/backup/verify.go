@@ -1,0 +1,44 @@
+package backup
+
+import (
+	"context"
+	"errors"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// VerifySnapshot reads a snapshot from one store alone, beginning with its manifest. Damage is in the report, and the error says
+// why not all could be read: object.ErrNotFound if the store lacks the snapshot. "backup verify" and the scrub both make this check.
+func VerifySnapshot(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore, id string,
+	deep bool) (snapshot.VerifyReport, error) {
+	m, err := snapshot.Load(ctx, p.Store, repository.Codec, repository.Product, id)
+	if errors.Is(err, snapshot.ErrDamaged) {
+		return snapshot.VerifyReport{ID: id, Deep: deep, Damages: []snapshot.Damage{{What: err.Error()}}}, nil
+	}
+	if err != nil {
+		return snapshot.VerifyReport{}, err
+	}
+	report, err := snapshot.Verify(ctx, p.Store, repository.Codec, m, deep)
+	if errors.Is(err, snapshot.ErrDamaged) {
+		err = nil
+	}
+	return report, err
+}
+
+// LogReport says what was found of the binary log in one store.
+type LogReport struct {
+	binlog.Scrubbed
+	// Refusal says why a restore from this store alone would be refused, nil if it would not.
+	Refusal error
+}
+
+// VerifyLog reads the segments that due selects, and then the log that a restore of the newest snapshot needs.
+func VerifyLog(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore,
+	due func(binlog.SegmentID) bool) (report LogReport, err error) {
+	if report.Scrubbed, err = binlog.Scrub(ctx, p.Store, repository.Codec, repository.Product, due); err == nil {
+		report.Refusal, err = restore.CheckLog(ctx, repository, p)
+	}
+	return report, err
+}
