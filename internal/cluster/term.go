@@ -62,6 +62,13 @@ func (n *Node) Leader() (id, addr string) {
 	return string(i), string(a)
 }
 
+// HearsLeader tells whether this node leads, or has heard the leader within half of Timing.Heartbeat. It notices a lost leader
+// sooner than Leader does.
+func (n *Node) HearsLeader() bool {
+	id, _ := n.Leader()
+	return n.IsLeader() || id != "" && time.Since(n.raft.LastContact()) < n.timing.Heartbeat/2
+}
+
 // watchLeadership turns raft's notices into terms. Raft waits for each notice to be taken, hence nothing here
 // may wait for raft.
 func (n *Node) watchLeadership() {

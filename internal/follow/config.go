@@ -46,7 +46,7 @@ type Config struct {
 	TLS TLS `yaml:"tls"`
 	// CacheDir keeps the last good copy and the state file.
 	CacheDir string `yaml:"cacheDir"`
-	// Poll is how often the store is asked. Default 1s.
+	// Poll is how often the store is asked while no watcher with a leader is heard. Default 1s.
 	Poll time.Duration `yaml:"poll"`
 	// Quiet is how long nothing may change before a target gets a config that moves no writer. A config
 	// that moves one is applied at once. Default 1s.

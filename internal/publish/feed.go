@@ -29,6 +29,7 @@ const MaxWait = 60 * time.Second
 //
 // With products, which may be several, the document has these alone, and its version is that since which they are as they
 // are. Watchers of older releases answer with all products. A reader that can take changes gets those, see ChangesEncoding.
+// One that must know whether it would hear of the next document gets heartbeats, see HeartbeatHeader.
 type Feed struct {
 	mu      sync.Mutex
 	key     PrivateKey // for documents of some products
@@ -42,6 +43,7 @@ type Feed struct {
 	preparing bool
 	before    [sha256.Size]byte
 	changes   func() []byte
+	current   func() bool // of HeartbeatWhile
 }
 
 // NewFeed returns a Feed that has nothing to serve yet.
@@ -164,6 +166,10 @@ func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	expired := time.NewTimer(wait)
 	defer expired.Stop()
 	w.Header().Set("Cache-Control", "no-store")
+	var beat <-chan time.Time
+	if r.Header.Get(HeartbeatHeader) != "" && wait > 0 && r.ProtoAtLeast(1, 1) {
+		beat = time.Tick(HeartbeatEvery)
+	}
 	for {
 		head, changed := f.look(products)
 		if head != nil && head.Document.Version > after {
@@ -171,8 +177,12 @@ func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		f.prepare(r, head)
+		if beat != nil {
+			f.heartbeat(w, after)
+		}
 		select {
 		case <-changed:
+		case <-beat:
 		case <-expired.C:
 			w.WriteHeader(http.StatusNoContent)
 			return

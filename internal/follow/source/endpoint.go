@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
+	"net/textproto"
 	"net/url"
 	"strconv"
 	"strings"
@@ -75,6 +77,16 @@ func (s *Source) fetch(ctx context.Context, endpoint string, has *publish.Head, 
 		return nil, err
 	}
 	request.Header.Set(wire.IDHeader, s.cfg.ID)
+	if len(s.cfg.Stores) > 0 && wait > 0 {
+		request.Header.Set(publish.HeartbeatHeader, "1")
+		request = request.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+			Got1xxResponse: func(status int, _ textproto.MIMEHeader) error {
+				if status == http.StatusProcessing {
+					s.noteHeartbeat()
+				}
+				return nil
+			}}))
+	}
 	if has != nil && !s.whole.Load() {
 		publish.AskForChanges(request, has.Bytes)
 	}

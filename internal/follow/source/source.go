@@ -26,7 +26,7 @@ import (
 
 // Config holds the settings of a Source: the stores and watchers to ask, the trusted keys, the products and the cache.
 type Config struct {
-	// Stores are polled every Poll. The keys are their names in logs and errors.
+	// Stores are polled every Poll, and rarely while a watcher sends heartbeats. The keys are their names in logs and errors.
 	Stores map[string]object.Store
 	Poll   time.Duration
 	// Endpoints returns the watchers' present base URLs. Client sends the requests, and ID names this web server in them.
@@ -55,6 +55,8 @@ type Source struct {
 	taken   time.Time     // when head was
 	changed chan struct{} // closed when head changes
 	refused error         // why the latest document from any source was refused, nil once one was taken
+	// heartbeat is when a watcher sent the last one, zero before the first.
+	heartbeat time.Time
 }
 
 // CacheDelay is how long a new config waits before it is saved to the cache file, so that the web server's own files are written first.
@@ -175,7 +177,7 @@ func (s *Source) Refresh(ctx context.Context) error {
 	asks := map[string]func() error{}
 	for name, store := range s.cfg.Stores {
 		asks[name] = func() error {
-			o, err := s.getIfChanged(ctx, store, "")
+			o, err := (&storeFiles{store: store, products: s.cfg.Products}).getIfChanged(ctx, "")
 			if err != nil {
 				return err
 			}
@@ -335,38 +337,6 @@ func (s *Source) loadCache() {
 	if err != nil {
 		s.logger.Warn("cached config not usable", "error", err)
 	}
-}
-
-// pollStore polls one object store for newer configs until ctx ends. It sends the ETag, so an unchanged config costs little.
-func (s *Source) pollStore(ctx context.Context, name string, store object.Store) {
-	etag, sourceHealth := "", sourceHealth{logger: s.logger, source: name}
-	for ctx.Err() == nil {
-		o, err := s.getIfChanged(ctx, store, etag)
-		if err == nil {
-			etag = o.ETag // also of one that is refused: it stays refused
-			err = s.offer(o.Body, name)
-			if errors.Is(err, publish.ErrUnverified) {
-				etag = "" // until its key is trusted
-			}
-		} else if errors.Is(err, object.ErrNotModified) {
-			err = sourceHealth.refused
-		}
-		if ctx.Err() == nil {
-			retry.Sleep(ctx, sourceHealth.record(err, s.cfg.Poll))
-		}
-	}
-}
-
-// getIfChanged reads the config from a store, or returns object.ErrNotModified if its ETag is still etag.
-// If only one product is wanted, it tries that product's own file before the file of all products.
-func (s *Source) getIfChanged(ctx context.Context, store object.Store, etag string) (object.Object, error) {
-	if len(s.cfg.Products) == 1 {
-		o, err := store.GetIfChanged(ctx, publish.ProductKey(s.cfg.Products[0]), etag)
-		if err == nil || errors.Is(err, object.ErrNotModified) || errors.Is(err, object.ErrUnavailable) || ctx.Err() != nil {
-			return o, err
-		}
-	}
-	return store.GetIfChanged(ctx, publish.HeadKey, etag)
 }
 
 // sourceHealth tracks the failures of one store or watcher, and the backoff before its next request.

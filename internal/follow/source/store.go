@@ -1,0 +1,89 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/publish"
+)
+
+const (
+	// quietPoll is how often a store is polled while a watcher sends heartbeats. Stores charge for each request.
+	quietPoll = time.Minute
+	// silenceLimit is how long after the last heartbeat the stores are polled at the full rate again. One heartbeat may be missed.
+	silenceLimit = 2*publish.HeartbeatEvery + 200*time.Millisecond
+	// productFileRest is how long a store is not asked for the product's own file after only the file of all products could be read.
+	productFileRest = 10 * time.Minute
+)
+
+// pollStore polls one object store for newer configs until ctx ends. It sends the ETag, so an unchanged config costs little.
+func (s *Source) pollStore(ctx context.Context, name string, store object.Store) {
+	etag, sourceHealth := "", sourceHealth{logger: s.logger, source: name}
+	files := storeFiles{store: store, products: s.cfg.Products}
+	for ctx.Err() == nil {
+		o, err := files.getIfChanged(ctx, etag)
+		if err == nil {
+			etag = o.ETag // also of one that is refused: it stays refused
+			err = s.offer(o.Body, name)
+			if errors.Is(err, publish.ErrUnverified) {
+				etag = "" // until its key is trusted
+			}
+		} else if errors.Is(err, object.ErrNotModified) {
+			err = sourceHealth.refused
+		}
+		if ctx.Err() == nil {
+			due := time.Now().Add(retry.Jitter(quietPoll))
+			retry.Sleep(ctx, sourceHealth.record(err, s.cfg.Poll))
+			s.awaitSilence(ctx, due)
+		}
+	}
+}
+
+// noteHeartbeat notes that a watcher which has a leader holds a request of this web server, and so would send the next config.
+func (s *Source) noteHeartbeat() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.heartbeat = time.Now()
+}
+
+// awaitSilence returns when no watcher sends heartbeats, or at the time due. Without a config it does not wait.
+func (s *Source) awaitSilence(ctx context.Context, due time.Time) {
+	for s.Head() != nil {
+		s.mu.Lock()
+		wait := min(time.Until(s.heartbeat.Add(silenceLimit)), time.Until(due))
+		s.mu.Unlock()
+		if wait <= 0 || !retry.Sleep(ctx, wait) {
+			return
+		}
+	}
+}
+
+// storeFiles reads the config from one store.
+type storeFiles struct {
+	store    object.Store
+	products []string
+	// wholeUntil is until when the product's own file is not tried.
+	wholeUntil time.Time
+}
+
+// getIfChanged reads the config, or returns object.ErrNotModified if its ETag is still etag.
+// If only one product is wanted, it tries that product's own file before the file of all products.
+func (f *storeFiles) getIfChanged(ctx context.Context, etag string) (object.Object, error) {
+	own := len(f.products) == 1 && !time.Now().Before(f.wholeUntil)
+	if own {
+		o, err := f.store.GetIfChanged(ctx, publish.ProductKey(f.products[0]), etag)
+		if err == nil || errors.Is(err, object.ErrNotModified) || errors.Is(err, object.ErrUnavailable) || ctx.Err() != nil {
+			return o, err
+		}
+	}
+	o, err := f.store.GetIfChanged(ctx, publish.HeadKey, etag)
+	if err != nil && !errors.Is(err, object.ErrNotModified) {
+		f.wholeUntil = time.Time{}
+	} else if own {
+		f.wholeUntil = time.Now().Add(productFileRest)
+	}
+	return o, err
+}
