@@ -58,8 +58,13 @@ type examined struct {
 	Conditions s3.Finding `json:"conditionalWrites"`
 	List       s3.Finding `json:"list"`
 	Delete     s3.Finding `json:"delete"`
+	Ranges     s3.Finding `json:"ranges"`
+	Parts      s3.Finding `json:"uploadsInParts"`
 	Versions   s3.Finding `json:"versions"`
 	Lock       s3.Finding `json:"objectLock"`
+	Lifecycle  s3.Finding `json:"lifecycle"`
+	// LifecycleRules are those that the bucket lacks or may lack, as a text in JSON.
+	LifecycleRules string `json:"lifecycleRules,omitempty"`
 	// Missing is what each role lacks, by its name.
 	Missing map[string][]string `json:"missing"`
 }
@@ -77,8 +82,9 @@ func (c *cli) storeCheckCommand() *cobra.Command {
 configuration names: that of a watcher, a dump service or a web server. With a URL
 it uses the credentials of the environment (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY).
 
-It writes only below PREFIX/selftest/, and removes what it wrote. With objectLock one
-small object stays locked for a minute.
+It writes only below PREFIX/selftest/, 8 MiB in all, and removes what it wrote. With
+objectLock one small object stays locked for a minute. For a bucket with versions it
+prints the lifecycle rule that is missing.
 
 The command fails when a store cannot be used, or when the role lacks something there.
 The role is that of the configuration; with a URL, name it with --role.`,
@@ -141,7 +147,8 @@ func examineStores(ctx context.Context, stores []config.DumpStore) ([]examined, 
 		wg.Go(func() {
 			found := s3.Examine(ctx, s.URL, options)
 			out[i] = examined{Name: s.Name, URL: s.URL, Conditions: found.Conditions, List: found.List, Delete: found.Delete,
-				Versions: found.Versions, Lock: found.Lock, Missing: map[string][]string{}}
+				Ranges: found.Ranges, Parts: found.Parts, Versions: found.Versions, Lock: found.Lock, Lifecycle: found.Lifecycle,
+				LifecycleRules: found.LifecycleRules, Missing: map[string][]string{}}
 			if found.Unusable != nil {
 				out[i].Unusable = found.Unusable.Error()
 			}
@@ -169,7 +176,8 @@ func (c *cli) printExamined(all []examined, role string) {
 		for _, row := range []struct {
 			what string
 			s3.Finding
-		}{{"conditional writes", e.Conditions}, {"list", e.List}, {"delete", e.Delete}, {"versions", e.Versions}, {"object lock", e.Lock}} {
+		}{{"conditional writes", e.Conditions}, {"list", e.List}, {"delete", e.Delete}, {"reads of ranges", e.Ranges},
+			{"uploads in parts", e.Parts}, {"versions", e.Versions}, {"object lock", e.Lock}, {"lifecycle rules", e.Lifecycle}} {
 			text := fmt.Sprintf("%-20s", row.what) + c.paint(styles[row.Answer], string(row.Answer))
 			if row.Why != "" {
 				text += ": " + row.Why
@@ -190,6 +198,13 @@ func (c *cli) printExamined(all []examined, role string) {
 			t.row(cell{r.Name, console.Bold}, can, plain(strings.Join(missing, ", ")))
 		}
 		c.printTable(t)
+		if e.LifecycleRules != "" {
+			c.println()
+			c.say("  ", "A bucket with versions needs this lifecycle rule. Save it as FILE, with the rules that the bucket has, and set them:")
+			c.println("  aws s3api put-bucket-lifecycle-configuration --bucket BUCKET --lifecycle-configuration file://FILE")
+			c.println()
+			c.println("  " + strings.ReplaceAll(e.LifecycleRules, "\n", "\n  "))
+		}
 	}
 }
 

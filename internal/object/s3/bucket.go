@@ -34,6 +34,7 @@ type bucket struct {
 	attempts int
 	persist  time.Duration
 	lock     Lock
+	dialect  *dialect
 }
 
 // maxBackoff keeps the SDK's waits between attempts within our deadlines; its
@@ -80,7 +81,7 @@ func openBucket(ctx context.Context, l location, options Options) (*bucket, erro
 		o.Region = cmp.Or(o.Region, "us-east-1") // signing needs one; compatible stores ignore it
 	})
 	return &bucket{client: client, name: l.bucket, prefix: l.prefix, timeout: options.Timeout, attempts: options.Attempts,
-		persist: options.Persist, lock: options.Lock}, nil
+		persist: options.Persist, lock: options.Lock, dialect: &dialect{}}, nil
 }
 
 // Get implements object.Store.
@@ -146,6 +147,13 @@ func (b *bucket) readOnce(ctx context.Context, in *s3.GetObjectInput, what strin
 	return object.Object{Body: body.Bytes(), ETag: aws.ToString(out.ETag)}, false, nil
 }
 
+// head reads the headers of an object. The error is the SDK's.
+func (b *bucket) head(ctx context.Context, key string) (*s3.HeadObjectOutput, error) {
+	ctx, cancel := context.WithTimeout(ctx, b.timeout)
+	defer cancel()
+	return b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + key)})
+}
+
 // maxGuess bounds what is allocated because a header says that so much will come.
 const maxGuess = 64 << 20
 
@@ -158,17 +166,29 @@ func (b *bucket) timeoutFor(size int64) time.Duration {
 }
 
 // Put implements object.Store.
-func (b *bucket) Put(ctx context.Context, key string, body []byte, cond object.Condition) (string, error) {
+func (b *bucket) Put(ctx context.Context, key string, body []byte, cond object.Condition) (etag string, err error) {
 	if err := object.CheckKey(key); err != nil {
 		return "", err
 	}
+	err = b.conditionally(ctx, key, cond, func(cond object.Condition) error {
+		out, err := b.put(ctx, key, body, cond)
+		if err == nil {
+			etag = aws.ToString(out.ETag)
+		}
+		return err
+	})
+	return etag, err
+}
+
+// put sends the condition as it is.
+func (b *bucket) put(ctx context.Context, key string, body []byte, cond object.Condition) (*s3.PutObjectOutput, error) {
 	in := &s3.PutObjectInput{
 		Bucket: &b.name, Key: aws.String(b.prefix + key),
 		Body: bytes.NewReader(body), ContentLength: aws.Int64(int64(len(body))),
 		ContentType: contentType(key), ChecksumSHA256: checksum(sha256.Sum256(body)), // which a bucket that locks everything by default asks for
 	}
 	if err := condition(cond, &in.IfMatch, &in.IfNoneMatch); err != nil {
-		return "", fmt.Errorf("put %s: %w", key, err)
+		return nil, fmt.Errorf("put %s: %w", key, err)
 	}
 	if mode, until := b.lock.until(key, time.Now()); mode != "" {
 		in.ObjectLockMode, in.ObjectLockRetainUntilDate = types.ObjectLockMode(mode), &until
@@ -181,9 +201,9 @@ func (b *bucket) Put(ctx context.Context, key string, body []byte, cond object.C
 		if in.IfMatch != nil && errors.Is(err, object.ErrNotFound) {
 			err = fmt.Errorf("put %s (%s): no such object: %w", key, cond, object.ErrConflict)
 		}
-		return "", err
+		return nil, err
 	}
-	return aws.ToString(out.ETag), nil
+	return out, nil
 }
 
 // condition puts cond into the headers of a request. An empty ETag matches nothing.

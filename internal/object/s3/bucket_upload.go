@@ -3,11 +3,13 @@ package s3
 import (
 	"bytes"
 	"context"
+	"crypto/md5"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"sync"
 	"time"
@@ -40,6 +42,7 @@ type bucketUpload struct {
 	used  int              // of part
 	id    string           // of the multipart upload, once there is one
 	parts []types.CompletedPart
+	md5   bool // the parts have Content-MD5 in place of SHA-256
 
 	sent   chan error // of the part under way; nil when there is none
 	broken error      // of the part that failed
@@ -51,7 +54,7 @@ func (b *bucket) Upload(ctx context.Context, key string) (object.Upload, error) 
 	if err := errors.Join(object.CheckKey(key), ctx.Err()); err != nil {
 		return nil, err
 	}
-	return &bucketUpload{b: b, key: key}, nil
+	return &bucketUpload{b: b, key: key, md5: b.dialect.md5Parts.Load()}, nil
 }
 
 // Write implements object.Upload.
@@ -77,26 +80,47 @@ func (u *bucketUpload) send(ctx context.Context) error {
 	if err := u.wait(); err != nil {
 		return err
 	}
-	if u.id == "" {
-		if err := u.b.again(ctx, func() error { return u.begin(ctx) }); err != nil {
+	if len(u.parts) == 0 {
+		err := u.b.again(ctx, func() error { return u.begin(ctx) })
+		if u.refusesSHA256(err) {
+			err = u.beginWithMD5(ctx)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	part, used, number := u.part, u.used, int32(len(u.parts)+1)
-	sum := sha256.Sum256(part[:used])
 	u.part, u.used = nil, 0
-	u.parts = append(u.parts, types.CompletedPart{PartNumber: &number, ChecksumSHA256: checksum(sum)})
+	u.parts = append(u.parts, types.CompletedPart{PartNumber: &number})
 	completed := &u.parts[number-1]
 	ctx, u.cancel = context.WithCancel(ctx)
 	u.sent = make(chan error, 1)
 	go func(sent chan<- error) {
-		sent <- u.b.again(ctx, func() (err error) {
-			completed.ETag, err = u.sendPart(ctx, number, part[:used], sum)
-			return err
-		})
+		send := func() error { return u.sendPart(ctx, completed, part[:used]) }
+		err := u.b.again(ctx, send)
+		if number == 1 && u.refusesSHA256(err) {
+			if err = u.beginWithMD5(ctx); err == nil {
+				err = u.b.again(ctx, send)
+			}
+		}
+		sent <- err
 		partBuffers.Put(part)
 	}(u.sent)
 	return nil
+}
+
+// refusesSHA256 says whether the error may be that of a store which does not know the checksum of the parts.
+func (u *bucketUpload) refusesSHA256(err error) bool {
+	return !u.md5 && hasStatus(err, http.StatusNotImplemented)
+}
+
+// beginWithMD5 begins the upload anew, for the kind of checksum is fixed at its beginning.
+func (u *bucketUpload) beginWithMD5(ctx context.Context) error {
+	if u.id != "" {
+		_ = u.b.Discard(ctx, object.Unfinished{Key: u.key, ID: u.id}) // it is empty, and a sweep ends it too
+	}
+	u.id, u.md5 = "", true
+	return u.b.again(ctx, func() error { return u.begin(ctx) })
 }
 
 // wait returns the outcome of the part under way, or of one before that failed.
@@ -115,7 +139,9 @@ func (u *bucketUpload) begin(ctx context.Context) error {
 	defer cancel()
 	in := &s3.CreateMultipartUploadInput{
 		Bucket: &u.b.name, Key: aws.String(u.b.prefix + u.key), ContentType: contentType(u.key),
-		ChecksumAlgorithm: types.ChecksumAlgorithmSha256,
+	}
+	if !u.md5 {
+		in.ChecksumAlgorithm = types.ChecksumAlgorithmSha256
 	}
 	if mode, until := u.b.lock.until(u.key, time.Now()); mode != "" {
 		in.ObjectLockMode, in.ObjectLockRetainUntilDate = types.ObjectLockMode(mode), &until
@@ -128,17 +154,30 @@ func (u *bucketUpload) begin(ctx context.Context) error {
 	return nil
 }
 
-func (u *bucketUpload) sendPart(ctx context.Context, number int32, body []byte, sum [sha256.Size]byte) (etag *string, err error) {
+// sendPart fills in what the completion must say of the part.
+func (u *bucketUpload) sendPart(ctx context.Context, part *types.CompletedPart, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, u.b.timeoutFor(int64(len(body))))
 	defer cancel()
-	out, err := u.b.client.UploadPart(ctx, &s3.UploadPartInput{
-		Bucket: &u.b.name, Key: aws.String(u.b.prefix + u.key), UploadId: &u.id, PartNumber: &number,
-		Body: bytes.NewReader(body), ContentLength: aws.Int64(int64(len(body))), ChecksumSHA256: checksum(sum),
-	}, presummed(sum))
-	if err != nil {
-		return nil, u.b.failed(ctx, "upload "+u.key, err)
+	in := &s3.UploadPartInput{
+		Bucket: &u.b.name, Key: aws.String(u.b.prefix + u.key), UploadId: &u.id, PartNumber: part.PartNumber,
+		Body: bytes.NewReader(body), ContentLength: aws.Int64(int64(len(body))),
 	}
-	return out.ETag, nil
+	sum := sha256.Sum256(body)
+	if u.md5 {
+		digest := md5.Sum(body)
+		in.ContentMD5 = aws.String(base64.StdEncoding.EncodeToString(digest[:]))
+	} else {
+		in.ChecksumSHA256 = checksum(sum)
+	}
+	out, err := u.b.client.UploadPart(ctx, in, presummed(sum))
+	if err != nil {
+		return u.b.failed(ctx, "upload "+u.key, err)
+	}
+	if u.md5 {
+		u.b.dialect.md5Parts.Store(true)
+	}
+	part.ETag, part.ChecksumSHA256 = out.ETag, in.ChecksumSHA256
+	return nil
 }
 
 // again repeats what the store gave no usable answer to, for the time of Options.Persist.
@@ -158,7 +197,7 @@ func (b *bucket) again(ctx context.Context, do func() error) error {
 
 // Commit implements object.Upload.
 func (u *bucketUpload) Commit(ctx context.Context, cond object.Condition) error {
-	if u.id == "" && u.size <= partBytes {
+	if u.size <= partBytes {
 		var body []byte
 		if u.part != nil {
 			body = u.part[:u.used]
@@ -176,7 +215,8 @@ func (u *bucketUpload) Commit(ctx context.Context, cond object.Condition) error 
 	if err := u.wait(); err != nil {
 		return err
 	}
-	if err := u.b.again(ctx, func() error { return u.complete(ctx, cond) }); err != nil {
+	complete := func(cond object.Condition) error { return u.complete(ctx, cond) }
+	if err := u.b.again(ctx, func() error { return u.b.conditionally(ctx, u.key, cond, complete) }); err != nil {
 		return err
 	}
 	return u.b.again(ctx, func() error { return u.confirm(ctx) })
@@ -185,9 +225,7 @@ func (u *bucketUpload) Commit(ctx context.Context, cond object.Condition) error 
 // confirm looks for the object. A store that was killed while it joined the parts may answer the repeated request with
 // success, and have none.
 func (u *bucketUpload) confirm(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, u.b.timeoutFor(0))
-	defer cancel()
-	_, err := u.b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &u.b.name, Key: aws.String(u.b.prefix + u.key)})
+	_, err := u.b.head(ctx, u.key)
 	switch {
 	case errors.As(err, new(*types.NotFound)):
 		return fmt.Errorf("upload %s: the store reported success and does not have the object", u.key)

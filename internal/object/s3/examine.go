@@ -1,10 +1,12 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
 	"os"
+	"regexp"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -17,13 +19,17 @@ import (
 type Examination struct {
 	// Unusable is why nothing else was tried, nil when the store answers.
 	Unusable error
-	// Conditions, List and Delete say whether these work, and Versions and Lock whether the bucket keeps versions and can
-	// lock objects.
-	Conditions, List, Delete, Versions, Lock Finding
-	// denied are the permissions that the store refused.
-	denied map[string]bool
-	// head says that the published config may not be read.
-	head bool
+	// Conditions, List, Delete, Ranges and Parts say whether these work. Versions, Lock and Lifecycle say whether the bucket keeps
+	// versions, can lock objects, and has the lifecycle rules that it needs.
+	Conditions, List, Delete, Ranges, Parts, Versions, Lock, Lifecycle Finding
+	// LifecycleRules are those that the bucket lacks or may lack, as JSON; empty when there are none.
+	LifecycleRules string
+	// lacks has what is missing for each action that the store refused: that permission, or one for the bucket's key.
+	lacks map[string]string
+	// broken are the actions that failed for another reason.
+	broken map[string]bool
+	// head is what is missing to read the published config, if anything is.
+	head string
 }
 
 // Finding is the answer to a question.
@@ -55,35 +61,37 @@ func Examine(ctx context.Context, rawURL string, options Options) Examination {
 	if err != nil {
 		return Examination{Unusable: err}
 	}
+	options.Persist = -1 // a part that fails must leave time for the other questions
 	store, err := Open(ctx, rawURL, options)
 	if err != nil {
 		return Examination{Unusable: err}
 	}
-	e := Examination{denied: map[string]bool{}}
-	_, err = store.Get(ctx, publishedConfig)
-	if e.head = isDenied(err); err != nil && !e.head && !errors.Is(err, object.ErrNotFound) {
+	e := Examination{lacks: map[string]string{}, broken: map[string]bool{}}
+	if _, err = store.Get(ctx, publishedConfig); isDenied(err) {
+		e.head = lacking("s3:GetObject", err)
+	} else if err != nil && !errors.Is(err, object.ErrNotFound) {
 		return Examination{Unusable: err}
 	}
 	key := examinedPrefix + randomName()
 	b, isBucket := store.(*bucket)
 	if isBucket {
-		unlocked := *b
-		unlocked.lock = Lock{}
-		store = &unlocked
+		store = b.withLock(Lock{})
 	}
-	e.Conditions = e.conditions(ctx, store, key)
+	e.writes(ctx, store, key)
 	_, err = store.List(ctx, key)
 	e.List = e.finding("s3:ListBucket", err)
 	if !isBucket {
-		e.Versions, e.Lock = Finding{No, "a directory has none"}, Finding{No, "a directory has none"}
+		none := Finding{No, "a directory has none"}
+		e.Versions, e.Lock, e.Lifecycle = none, none, none
 		e.Delete = e.finding("s3:DeleteObject", store.Delete(ctx, key))
 		return e
 	}
-	e.uploads(ctx, b, key)
+	e.uploads(ctx, b.withLock(Lock{}), key)
 	e.Versions = e.versions(ctx, b, key)
 	e.Delete = e.finding("s3:DeleteObject", store.Delete(ctx, key))
 	e.removeVersions(ctx, b, key)
 	e.Lock = e.lock(ctx, b, key)
+	e.Lifecycle = e.lifecycle(ctx, b)
 	return e
 }
 
@@ -98,14 +106,27 @@ func (e Examination) Missing(role Role, locks bool) []string {
 		writes = writes || p.Action == "s3:PutObject"
 		switch {
 		case p.Locks && !locks:
-		case p.Below == publishedConfig && e.head:
+		case p.Below == publishedProducts: // without it a web server reads the whole config
+		case p.Below == publishedConfig && e.head == p.Action:
 			out = append(out, p.Action+" (or nothing is published yet)")
-		case p.Below != publishedConfig && e.denied[p.Action]:
-			out = append(out, p.Action)
+		case p.Below == publishedConfig && e.head != "":
+			out = append(out, e.head)
+		case p.Below == publishedConfig:
+		case e.lacks[p.Action] != "":
+			out = append(out, e.lacks[p.Action])
+		case e.broken[p.Action]:
+			out = append(out, p.Action+" (the request fails)")
 		}
 	}
-	if writes && e.Conditions.Answer != Yes && !e.denied["s3:PutObject"] && !e.denied["s3:GetObject"] {
+	tried := e.lacks["s3:PutObject"] == "" && e.lacks["s3:GetObject"] == ""
+	if writes && tried && e.Conditions.Answer != Yes {
 		out = append(out, "conditional writes")
+	}
+	if role.Name == "dump" && tried && e.Parts.Answer != Yes {
+		out = append(out, "uploads in parts")
+	}
+	if role.Name != "watcher" && role.Name != "follower" && e.Ranges.Answer == No {
+		out = append(out, "reads of ranges")
 	}
 	if role.Name == "undelete" && e.Versions.Answer == No {
 		out = append(out, "a bucket with versions")
@@ -116,54 +137,89 @@ func (e Examination) Missing(role Role, locks bool) []string {
 	return out
 }
 
-// conditions tries the writes that publishing relies on.
-func (e *Examination) conditions(ctx context.Context, store object.Store, key string) Finding {
-	if _, err := store.Put(ctx, key, []byte("first"), object.Always); err != nil {
-		if !e.refused("s3:PutObject", err) {
-			return Finding{Unknown, err.Error()}
-		}
-		e.denied["s3:GetObject"] = e.head // all that can be tried without a test object
-		return Finding{Unknown, "s3:PutObject is missing"}
+// writes tries what needs an object of its own. It leaves the one at key.
+func (e *Examination) writes(ctx context.Context, store object.Store, key string) {
+	untried := func(why string) {
+		e.Conditions, e.Ranges, e.Parts = Finding{Unknown, why}, Finding{Unknown, "it was not tried"}, Finding{Unknown, "it was not tried"}
+	}
+	if _, err := store.Put(ctx, key, []byte("first"), object.Always); e.refused("s3:PutObject", err) {
+		e.lacks["s3:GetObject"] = e.head // all that can be tried without a test object
+		untried(denial("s3:PutObject", err))
+		return
+	} else if err != nil {
+		untried(err.Error())
+		return
 	}
 	if _, err := store.Get(ctx, key); e.refused("s3:GetObject", err) {
-		return Finding{Unknown, "s3:GetObject is missing"}
+		untried(denial("s3:GetObject", err))
+		return
 	}
-	for _, test := range []func(context.Context, object.Store, string) error{testCreate, testReplace, testRace} {
-		if err := test(ctx, store, key+"-conditions"); err != nil {
-			_ = store.Delete(ctx, key+"-conditions")
-			if errors.Is(err, object.ErrUnavailable) {
-				return Finding{Unknown, err.Error()}
-			}
-			return Finding{No, err.Error()}
-		}
+	e.Conditions = outcome(testConditions(ctx, store, key+conditionsSuffix))
+	e.Ranges = outcome(testRange(ctx, store, key, 1, "irs"))
+	e.Parts = outcome(testParts(ctx, store, key))
+	for _, suffix := range []string{conditionsSuffix, partsSuffix} {
+		_ = store.Delete(ctx, key+suffix) // whether that is allowed is asked later
 	}
-	_ = store.Delete(ctx, key+"-conditions") // whether that is allowed is asked below
-	return Finding{Answer: Yes}
 }
 
-// uploads begins an upload in parts and ends it.
+const conditionsSuffix = "-conditions"
+
+// testConditions tries the writes that publishing relies on.
+func testConditions(ctx context.Context, store object.Store, key string) error {
+	for _, test := range []func(context.Context, object.Store, string) error{testCreate, testReplace, testRace} {
+		if err := test(ctx, store, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// outcome is the finding of a test.
+func outcome(err error) Finding {
+	switch {
+	case err == nil:
+		return Finding{Answer: Yes}
+	case errors.Is(err, object.ErrUnavailable):
+		return Finding{Unknown, err.Error()}
+	}
+	return Finding{No, err.Error()}
+}
+
+// uploads lists the unfinished uploads, begins one and gives it up.
 func (e *Examination) uploads(ctx context.Context, b *bucket, key string) {
 	_, err := b.Unfinished(ctx, key)
-	e.refused("s3:ListBucketMultipartUploads", err)
-	u := &bucketUpload{b: b, key: key}
+	e.finding("s3:ListBucketMultipartUploads", err)
+	u := &bucketUpload{b: b, key: key, md5: b.dialect.md5Parts.Load()}
 	if err := u.begin(ctx); err != nil {
-		return // s3:PutObject, which was tried
+		return // it was tried with the parts
 	}
-	e.refused("s3:AbortMultipartUpload", b.Discard(ctx, object.Unfinished{Key: key, ID: u.id}))
+	e.finding("s3:AbortMultipartUpload", b.Discard(ctx, object.Unfinished{Key: key, ID: u.id}))
 }
 
 // versions finds out whether the bucket keeps them, and whether an old one may be read.
 func (e *Examination) versions(ctx context.Context, b *bucket, key string) Finding {
 	ids, err := b.versionsOf(ctx, key)
+	if e.refused("s3:ListBucketVersions", err) {
+		head, headErr := b.head(ctx, key)
+		if headErr != nil {
+			return Finding{Unknown, denial("s3:ListBucketVersions", err)}
+		}
+		return versioning(aws.ToString(head.VersionId))
+	}
 	if err != nil {
-		return e.finding("s3:ListBucketVersions", err)
+		return outcome(err)
 	}
 	if len(ids) == 0 {
 		return Finding{Unknown, "nothing could be written to try it"}
 	}
 	_, err = b.read(ctx, &s3.GetObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + key), VersionId: &ids[0]}, "get a version of "+key)
 	e.refused("s3:GetObjectVersion", err)
-	if ids[0] == "" || ids[0] == "null" { // what S3 calls the only version of an object
+	return versioning(ids[0])
+}
+
+// versioning is what the version ID of a new object says of its bucket.
+func versioning(id string) Finding {
+	if !isVersion(id) {
 		return Finding{No, "the bucket keeps no versions"}
 	}
 	return Finding{Answer: Yes}
@@ -193,7 +249,7 @@ func (b *bucket) versionsOf(ctx context.Context, key string) ([]string, error) {
 
 // removeVersions removes what a bucket with versions keeps of the test objects.
 func (e *Examination) removeVersions(ctx context.Context, b *bucket, key string) {
-	for _, key := range []string{key, key + "-conditions"} {
+	for _, key := range []string{key, key + conditionsSuffix, key + partsSuffix} {
 		ids, err := b.versionsOf(ctx, key)
 		if err != nil {
 			return // it may not be listed, which was told
@@ -206,41 +262,12 @@ func (e *Examination) removeVersions(ctx context.Context, b *bucket, key string)
 	}
 }
 
-// lock finds out whether the bucket can lock objects, and with options.Lock whether these credentials may.
-func (e *Examination) lock(ctx context.Context, b *bucket, key string) Finding {
-	if b.lock.Mode != "" {
-		if e.denied["s3:PutObject"] {
-			return Finding{Unknown, "s3:PutObject is missing"}
-		}
-		err := testLock(ctx, b, key+"-lock")
-		_ = b.Delete(ctx, key+"-lock") // it leaves the locked version, unseen
-		found := e.finding("s3:PutObjectRetention", err)
-		if e.denied["s3:PutObjectRetention"] {
-			found.Answer = Unknown
-		}
-		return found
-	}
-	ctx, cancel := context.WithTimeout(ctx, b.timeout)
-	defer cancel()
-	out, err := b.client.GetObjectLockConfiguration(ctx, &s3.GetObjectLockConfigurationInput{Bucket: &b.name})
-	var api smithy.APIError
-	switch {
-	case err == nil && out.ObjectLockConfiguration != nil:
-		return Finding{Answer: Yes}
-	case err == nil, errors.As(err, &api) && api.ErrorCode() == "ObjectLockConfigurationNotFoundError":
-		return Finding{No, "the bucket was made without it"}
-	case isDenied(err):
-		return Finding{Unknown, "s3:GetBucketObjectLockConfiguration tells; no role needs it"}
-	}
-	return Finding{Unknown, b.failed(ctx, "ask for the object lock", err).Error()}
-}
-
 // refused notes that a permission is missing, if that is what the error says.
 func (e *Examination) refused(permission string, err error) bool {
 	if !isDenied(err) {
 		return false
 	}
-	e.denied[permission] = true
+	e.lacks[permission] = lacking(permission, err)
 	return true
 }
 
@@ -249,13 +276,36 @@ func (e *Examination) finding(permission string, err error) Finding {
 	case err == nil:
 		return Finding{Answer: Yes}
 	case e.refused(permission, err):
-		return Finding{No, permission + " is missing"}
+		return Finding{No, denial(permission, err)}
 	}
+	e.broken[permission] = true
 	return Finding{No, err.Error()}
+}
+
+// kmsAction finds an action of the Key Management Service in a refusal. S3 passes on a refusal of the bucket's key as its own
+// AccessDenied, and only the message tells them apart.
+var kmsAction = regexp.MustCompile(`\bkms:[A-Z][A-Za-z]+`)
+
+// lacking is the permission that a refusal of this action asks for.
+func lacking(action string, err error) string {
+	return cmp.Or(kmsAction.FindString(err.Error()), action)
+}
+
+// denial says what is missing, and what the store said.
+func denial(action string, err error) string {
+	if said, is := errors.AsType[*refusal](err); is {
+		return lacking(action, err) + " is missing (" + said.text + ")"
+	}
+	return action + " is missing"
 }
 
 // isDenied says whether credentials that the store knows may not do this.
 func isDenied(err error) bool {
-	var api smithy.APIError
-	return errors.As(err, &api) && api.ErrorCode() == "AccessDenied" || errors.Is(err, fs.ErrPermission)
+	return hasCode(err, "AccessDenied") || errors.Is(err, fs.ErrPermission)
+}
+
+// hasCode says whether the error is an answer with this error code of S3.
+func hasCode(err error, code string) bool {
+	api, is := errors.AsType[smithy.APIError](err)
+	return is && api.ErrorCode() == code
 }

@@ -23,14 +23,17 @@ type Permission struct {
 	Locks bool
 }
 
-// publishedConfig is all that a web server reads.
-const publishedConfig = "config.json"
+// A web server reads the published config, or its product's part of that.
+const (
+	publishedConfig   = "config.json"
+	publishedProducts = "products/*"
+)
 
 // Roles are all, in the order of the manual. TestThePermissionsOfTheManualAreEnough has each
 // role work with these alone.
 var Roles = []Role{
 	{"watcher", "watcher", slices.Concat(on("*", "GetObject", "PutObject"), on("selftest/*", "DeleteObject"), on("", "ListBucket"))},
-	{"follower", "web server", on(publishedConfig, "GetObject")},
+	{"follower", "web server", append(on(publishedConfig, "GetObject"), on(publishedProducts, "GetObject")...)},
 	{"dump", "dump service", slices.Concat(on("*", "GetObject", "PutObject", "DeleteObject", "AbortMultipartUpload"),
 		[]Permission{{Action: "s3:PutObjectRetention", Below: "*", Locks: true}}, on("", "ListBucket", "ListBucketMultipartUploads"))},
 	{"restore", "a person who restores", restores},

@@ -65,7 +65,8 @@ func TestPermissionsAreThoseOfTheManual(t *testing.T) {
 func TestWebServersReadThePublishedConfig(t *testing.T) {
 	follower, err := s3.FindRole("follower")
 	require.NoError(t, err)
-	assert.Equal(t, []s3.Permission{{Action: "s3:GetObject", Below: publish.HeadKey}}, follower.Needs)
+	assert.Equal(t, []s3.Permission{{Action: "s3:GetObject", Below: publish.HeadKey},
+		{Action: "s3:GetObject", Below: publish.ProductsPrefix + "*"}}, follower.Needs)
 }
 
 func TestAPolicyNeedsABucket(t *testing.T) {

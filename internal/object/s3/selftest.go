@@ -11,9 +11,6 @@ import (
 	"sync"
 	"time"
 
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
-	"github.com/aws/smithy-go"
-
 	"github.com/failoverd/failoverd/internal/object"
 )
 
@@ -36,7 +33,7 @@ func SelfTest(ctx context.Context, store object.Store, prefix string) error {
 
 // SelfTestCopies also tries what copies need: uploads in parts, removal, and the store's object lock if it has one.
 func SelfTestCopies(ctx context.Context, store object.Store, prefix string) error {
-	return selfTest(ctx, store, prefix, testCreate, testReplace, testRace, testMissing, testList, testDelete, testParts, testLock)
+	return selfTest(ctx, store, prefix, testCreate, testReplace, testRace, testMissing, testList, testDelete, testAbort, testParts, testLock)
 }
 
 func selfTest(ctx context.Context, store object.Store, prefix string, steps ...func(context.Context, object.Store, string) error) error {
@@ -58,12 +55,10 @@ func selfTest(ctx context.Context, store object.Store, prefix string, steps ...f
 
 // need adds to an answer that refuses what a person has to change.
 func need(permission string, err error) error {
-	var api smithy.APIError
-	var answer *awshttp.ResponseError
 	switch {
-	case errors.As(err, &api) && api.ErrorCode() == "AccessDenied":
-		return fmt.Errorf("%w; the permission %s is missing", err, permission)
-	case errors.As(err, &answer) && answer.HTTPStatusCode() == http.StatusNotImplemented:
+	case hasCode(err, "AccessDenied"):
+		return fmt.Errorf("%w; the permission %s is missing", err, lacking(permission, err))
+	case hasStatus(err, http.StatusNotImplemented):
 		return fmt.Errorf("%w; this store cannot be used: see docs/object-stores.md", err)
 	}
 	return err
@@ -98,43 +93,47 @@ func testDelete(ctx context.Context, store object.Store, key string) error {
 
 const partsSuffix = "-parts"
 
-// testParts uploads just more than fits in one part, once to give it up and once to keep it.
-func testParts(ctx context.Context, store object.Store, key string) error {
-	key += partsSuffix
-	for _, keep := range []bool{false, true} {
-		u, err := store.Upload(ctx, key)
-		if err == nil {
-			err = u.Write(ctx, make([]byte, partBytes+1))
-		}
-		if err != nil {
-			return need("s3:PutObject", err)
-		}
-		if !keep {
-			if _, err := store.Unfinished(ctx, key); err != nil {
-				return errors.Join(need("s3:ListBucketMultipartUploads", err), u.Abort(ctx))
-			}
-			if err := u.Abort(ctx); err != nil {
-				return need("s3:AbortMultipartUpload", err)
-			}
-			continue
-		}
-		if err := u.Commit(ctx, object.IfAbsent); err != nil {
-			return errors.Join(need("s3:PutObject", err), u.Abort(ctx))
-		}
+// testAbort begins an upload in parts, lists it and gives it up.
+func testAbort(ctx context.Context, store object.Store, key string) error {
+	u, err := store.Upload(ctx, key+partsSuffix)
+	if err != nil {
+		return need("s3:PutObject", err)
 	}
-	return nil
+	if err := u.Write(ctx, make([]byte, partBytes+1)); err != nil {
+		return errors.Join(need("s3:PutObject", err), u.Abort(ctx))
+	}
+	if _, err := store.Unfinished(ctx, key+partsSuffix); err != nil {
+		return errors.Join(need("s3:ListBucketMultipartUploads", err), u.Abort(ctx))
+	}
+	return need("s3:AbortMultipartUpload", u.Abort(ctx))
 }
 
-// testLock locks an object for a minute.
-func testLock(ctx context.Context, store object.Store, key string) error {
-	b, ok := store.(*bucket)
-	if !ok || b.lock.Mode == "" {
-		return nil
+// testParts uploads just more than fits in one part, and reads back where the parts meet.
+func testParts(ctx context.Context, store object.Store, key string) error {
+	const seam = "end of one, start of two"
+	const at = partBytes - len(seam)/2
+	key += partsSuffix
+	u, err := store.Upload(ctx, key)
+	if err != nil {
+		return need("s3:PutObject", err)
 	}
-	briefly := *b
-	briefly.lock.Of, briefly.lock.briefly = nil, true
-	if _, err := briefly.Put(ctx, key, []byte("locked"), object.Always); err != nil {
-		return fmt.Errorf("write an object with a lock (objectLock): %w", need("s3:PutObjectRetention", err))
+	if err = u.Write(ctx, append(make([]byte, at, at+len(seam)), seam...)); err == nil {
+		err = u.Commit(ctx, object.IfAbsent)
+	}
+	if err != nil {
+		return errors.Join(need("s3:PutObject", err), u.Abort(ctx))
+	}
+	return testRange(ctx, store, key, int64(at), seam)
+}
+
+// testRange reads a piece of an object, as a restore does.
+func testRange(ctx context.Context, store object.Store, key string, offset int64, want string) error {
+	got, err := store.GetRange(ctx, key, offset, int64(len(want)))
+	if err != nil {
+		return need("s3:GetObject", err)
+	}
+	if string(got) != want {
+		return fmt.Errorf("bytes %d to %d of %s are not those that were written", offset, offset+int64(len(want)), key)
 	}
 	return nil
 }

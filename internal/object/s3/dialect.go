@@ -1,0 +1,90 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+
+	"github.com/failoverd/failoverd/internal/object"
+)
+
+// dialect is where a store was found to differ from Amazon S3.
+type dialect struct {
+	// bareETags says that If-Match of a write must have no quotation marks, as at Ceph's gateway and DigitalOcean Spaces.
+	bareETags atomic.Bool
+	// md5Parts says that parts must have Content-MD5 in place of x-amz-checksum-sha256, as at Cloudflare R2.
+	md5Parts atomic.Bool
+}
+
+// conditionally writes with cond in the store's dialect. A refused write is repeated with a bare ETag only if the object still has
+// that ETag, and the store has proved on another object that it compares bare ones: a store may ignore a header that it cannot parse.
+func (b *bucket) conditionally(ctx context.Context, key string, cond object.Condition, write func(object.Condition) error) error {
+	etag, _ := cond.Match()
+	if bare(etag) == etag || bare(etag) == "" {
+		return write(cond)
+	}
+	if b.dialect.bareETags.Load() {
+		return write(object.IfMatch(bare(etag)))
+	}
+	refusal := write(cond)
+	if !errors.Is(refusal, object.ErrConflict) {
+		return refusal
+	}
+	wantsBare, err := b.hasETag(ctx, key, etag)
+	if wantsBare {
+		wantsBare, err = b.comparesOnlyBareETags(ctx)
+	}
+	if errors.Is(err, object.ErrUnavailable) {
+		return err
+	}
+	if !wantsBare {
+		return refusal
+	}
+	b.dialect.bareETags.Store(true)
+	return write(object.IfMatch(bare(etag)))
+}
+
+func bare(etag string) string { return strings.Trim(etag, `"`) }
+
+func (b *bucket) hasETag(ctx context.Context, key, etag string) (bool, error) {
+	out, err := b.head(ctx, key)
+	if hasStatus(err, http.StatusNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, b.failed(ctx, "read the ETag of "+key, err)
+	}
+	return aws.ToString(out.ETag) == etag, nil
+}
+
+// comparesOnlyBareETags tries If-Match on an object that nobody else writes.
+func (b *bucket) comparesOnlyBareETags(ctx context.Context) (bool, error) {
+	key, unlocked := examinedPrefix+randomName()+"-etag", b.withLock(Lock{})
+	first, err := unlocked.put(ctx, key, []byte("first"), object.Always)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = b.Delete(ctx, key) }() // a leftover does no harm
+	etag := aws.ToString(first.ETag)
+	for i, try := range []struct {
+		etag string
+		want error
+	}{{etag, object.ErrConflict}, {bare(etag), nil}, {bare(etag), object.ErrConflict}} { // the last is outdated
+		if _, err := unlocked.put(ctx, key, fmt.Append(nil, i), object.IfMatch(try.etag)); !errors.Is(err, try.want) {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// hasStatus says whether the error is an answer with this HTTP status.
+func hasStatus(err error, status int) bool {
+	answer, is := errors.AsType[*awshttp.ResponseError](err)
+	return is && answer.HTTPStatusCode() == status
+}

@@ -1,0 +1,98 @@
+package s3
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+)
+
+// noncurrentDays is for how long, at least, the printed rules let deleted backups be brought back.
+const noncurrentDays = 7
+
+// backupsPrefix is where the backups of all products are.
+const backupsPrefix = "copies/"
+
+// lifecycleRules is what a bucket with versions needs, as the JSON of PutBucketLifecycleConfiguration. Without it, all that is
+// overwritten or pruned stays for ever, and S3 throttles a key with millions of versions (Amazon S3 user guide, "Troubleshoot versioning").
+func (b *bucket) lifecycleRules() string {
+	return fmt.Sprintf(`{"Rules": [{"ID": %q, "Status": "Enabled", "Filter": {"Prefix": %q},
+  "NoncurrentVersionExpiration": {"NoncurrentDays": %d}, "Expiration": {"ExpiredObjectDeleteMarker": true}}]}`,
+		strings.TrimSuffix("failoverd-"+b.prefix, "/"), b.prefix, max(noncurrentDays, b.lock.Days))
+}
+
+// lifecycle finds out whether the bucket has the rules that it needs, and sets LifecycleRules unless it is known to lack none.
+func (e *Examination) lifecycle(ctx context.Context, b *bucket) Finding {
+	ctx, cancel := context.WithTimeout(ctx, b.timeout)
+	defer cancel()
+	var found coverage
+	out, err := b.client.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: &b.name})
+	if err == nil {
+		found = coverageOf(out.Rules, b.prefix)
+	}
+	needed := e.Versions.Answer != No
+	if needed && !(found.versions && found.markers) {
+		e.LifecycleRules = b.lifecycleRules()
+	}
+	switch {
+	case found.harmful != "":
+		return Finding{No, fmt.Sprintf("the rule %s deletes backups by their age, also what newer snapshots refer to: remove it", found.harmful)}
+	case !needed:
+		return Finding{No, "none is needed without versions"}
+	case isDenied(err):
+		return Finding{Unknown, "s3:GetLifecycleConfiguration tells; no role needs it"}
+	case err != nil && !hasCode(err, "NoSuchLifecycleConfiguration"):
+		return Finding{Unknown, b.failed(ctx, "ask for the lifecycle rules", err).Error()}
+	case !found.versions:
+		return Finding{No, "old versions are kept for ever, so pruning frees nothing"}
+	case !found.markers:
+		return Finding{No, "delete markers are kept for ever, and slow down listings"}
+	}
+	return Finding{Answer: Yes}
+}
+
+// coverage is what lifecycle rules do below a prefix.
+type coverage struct {
+	// versions and markers say that noncurrent versions and delete markers of all objects expire.
+	versions, markers bool
+	// harmful names a rule that expires current objects of the backups.
+	harmful string
+}
+
+func coverageOf(rules []types.LifecycleRule, prefix string) (c coverage) {
+	for _, rule := range rules {
+		if rule.Status != types.ExpirationStatusEnabled {
+			continue
+		}
+		below, tagged, sized := scopeOf(rule)
+		expiry := cmp.Or(rule.Expiration, &types.LifecycleExpiration{})
+		if tagged { // failoverd tags nothing
+			continue
+		}
+		backups := prefix + backupsPrefix
+		if (aws.ToInt32(expiry.Days) > 0 || expiry.Date != nil) && (strings.HasPrefix(backups, below) || strings.HasPrefix(below, backups)) {
+			c.harmful = fmt.Sprintf("%q", aws.ToString(rule.ID))
+		}
+		if strings.HasPrefix(prefix, below) && !sized {
+			c.versions = c.versions || rule.NoncurrentVersionExpiration != nil
+			c.markers = c.markers || aws.ToBool(expiry.ExpiredObjectDeleteMarker)
+		}
+	}
+	return c
+}
+
+// scopeOf returns the prefix of a rule, and whether it is only for objects with some tag or size.
+func scopeOf(rule types.LifecycleRule) (prefix string, tagged, sized bool) {
+	f := cmp.Or(rule.Filter, &types.LifecycleRuleFilter{})
+	and := cmp.Or(f.And, &types.LifecycleRuleAndOperator{})
+	//lint:ignore SA1019 rules of the older form have their prefix there
+	prefix = cmp.Or(aws.ToString(f.Prefix), aws.ToString(and.Prefix), aws.ToString(rule.Prefix))
+	for _, size := range []*int64{f.ObjectSizeGreaterThan, f.ObjectSizeLessThan, and.ObjectSizeGreaterThan, and.ObjectSizeLessThan} {
+		sized = sized || aws.ToInt64(size) > 0
+	}
+	return prefix, f.Tag != nil && aws.ToString(f.Tag.Key) != "" || len(and.Tags) > 0, sized
+}
