@@ -97,9 +97,15 @@ func (c *Client) Snapshot(ctx context.Context, product string) (SnapshotReply, e
 
 // ReportCopies sends a dump service's backup status to the leader, and returns the leader's instructions.
 func (c *Client) ReportCopies(ctx context.Context, product string, report wire.Report) (wire.Orders, error) {
-	path := productPath(product, "copies")
+	path, query := productPath(product, "copies"), url.Values{}
 	if report.Schedule != nil {
-		path, report.Schedule = path+"?"+report.Schedule.Query().Encode(), nil
+		query, report.Schedule = report.Schedule.Query(), nil
+	}
+	if report.Encryption != nil {
+		report.Encryption.AddTo(query)
+	}
+	if len(query) > 0 {
+		path += "?" + query.Encode()
 	}
 	return call[wire.Orders](ctx, c, path, report, false)
 }

@@ -32,6 +32,8 @@ type RewindReply struct {
 	Saved string `json:"saved,omitempty"`
 	// Unsaved says why no object store took the transactions. The server must then save them itself.
 	Unsaved string `json:"unsaved,omitempty"`
+	// Recipients are the age public keys for which it then encrypts them: those of the backups.
+	Recipients []string `json:"recipients,omitempty"`
 }
 
 // GuardRequest is a guard's long poll. A guard runs beside mysqld and kills it at the leader's request.

@@ -34,6 +34,7 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 	if err != nil {
 		return wire.Orders{}, err
 	}
+	s.noteEncryption(ctx, p, report)
 	orders := instructionsFor(*p, server, ordered)
 	orders.Refill = s.restoreRequest(ctx, p)
 	orders.Doubt, orders.DoubtMs = s.doubtAbout(ctx, product, server)

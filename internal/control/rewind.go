@@ -48,6 +48,9 @@ func (s *Service) Rewind(ctx context.Context, by Caller, ask api.RewindRequest) 
 	if where == "" {
 		if where, err = s.saveRewound(ctx, live.Case.Chain, server, ask); err != nil {
 			reply.Unsaved = err.Error()
+			if p.Encryption != nil {
+				reply.Recipients = p.Encryption.Recipients
+			}
 			return reply, nil
 		}
 	}

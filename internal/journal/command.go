@@ -49,6 +49,7 @@ type Command struct {
 	Roll          *Roll          `json:"roll,omitempty"`
 	Found         *Found         `json:"found,omitempty"`
 	Verified      *Verified      `json:"verified,omitempty"`
+	Encryption    *SetEncryption `json:"encryption,omitempty"`
 }
 
 // Inventory replaces the inventories of the products it names, and removes those in Remove.
@@ -200,6 +201,8 @@ func (c Command) About() string {
 		return c.Found.Product
 	case c.Verified != nil:
 		return c.Verified.Product
+	case c.Encryption != nil:
+		return c.Encryption.Product
 	}
 	return ""
 }
@@ -210,7 +213,7 @@ func (c Command) Notes() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.Copies != nil ||
 		c.Revoke != nil || c.Refusal != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
-		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil
+		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
 
 // Do is Apply for a decoded command.
@@ -276,6 +279,8 @@ func (s *State) do(index uint64, c Command) error {
 		return s.found(index, c)
 	case c.Verified != nil:
 		return s.verified(index, c)
+	case c.Encryption != nil:
+		return s.encryption(*c.Encryption)
 	}
 	return fmt.Errorf("journal entry %d is of a kind that this version of failoverd does not know: upgrade this watcher", index)
 }

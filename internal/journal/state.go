@@ -59,6 +59,8 @@ type Product struct {
 	Rolling *promote.Rolling `json:"rolling,omitempty"`
 	// Verification is the latest comparison of the data, nil before the first.
 	Verification *Verification `json:"verification,omitempty"`
+	// Encryption is that of the backups, nil until a dump service has reported.
+	Encryption *Encryption `json:"encryption,omitempty"`
 }
 
 // Head is a published document. The journal decides its version, so a document

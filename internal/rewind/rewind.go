@@ -150,7 +150,7 @@ func save(ctx context.Context, watchers Watchers, ask api.RewindRequest, reply a
 	kept, err := o.Keep(ctx)
 	if err == nil {
 		where, err = errant.Save(ctx, errant.Recorded{UUID: ask.UUID, Version: ask.Version, Set: reply.Cut, Log: log}, kept,
-			errant.Request{Product: reply.Product, Server: reply.Server, Set: reply.Cut, CutOff: true})
+			errant.Request{Product: reply.Product, Server: reply.Server, Set: reply.Cut, CutOff: true, Recipients: saved.Recipients})
 	}
 	if err != nil {
 		return saved, fmt.Errorf("%s; nor could they be kept here: %w", saved.Unsaved, err)

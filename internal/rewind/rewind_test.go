@@ -51,13 +51,14 @@ func TestWhatTheChainHasIsNeverCutOff(t *testing.T) {
 // TestTheServerKeepsWhatNoStoreTakes: it is cut off only when it lies beside the data directory.
 func TestTheServerKeepsWhatNoStoreTakes(t *testing.T) {
 	dir, _, chain := killed(t)
+	const recipient = "age1cuyg74n03r6e044mgavn59vwzfpkqwt3s8sxldf0wa5lm7dp8dxsjch0lt"
 	kept, where := objecttest.NewMemory(), ""
 	err := Run(t.Context(), Options{DataDir: dir, LogBin: "binlog", Wait: time.Minute, KeptAt: "/kept",
 		Keep: func(context.Context) (object.Store, error) { return kept, nil }},
 		answers(func(ask api.RewindRequest) api.RewindReply {
 			reply := api.RewindReply{Product: "shop", Server: "a", Cut: ask.Held.Minus(chain), Saved: ask.Kept}
 			if len(ask.Log) > 0 {
-				reply.Unsaved = "the store is away"
+				reply.Unsaved, reply.Recipients = "the store is away", []string{recipient}
 			}
 			where = ask.Kept
 			return reply
@@ -67,6 +68,9 @@ func TestTheServerKeepsWhatNoStoreTakes(t *testing.T) {
 	entries, err := kept.List(t.Context(), "errant/shop/a/")
 	require.NoError(t, err)
 	assert.Len(t, entries, 3, "binary log, SQL and manifest")
+	for _, part := range entries[:2] {
+		assert.Regexp(t, `\.age$`, part.Key)
+	}
 	after, err := Open(dir, "binlog")
 	require.NoError(t, err)
 	assert.EqualValues(t, acknowledged, after.Held.Count())

@@ -15,6 +15,7 @@ func (h *handler) reportBackups(ctx context.Context, c *call, ask wire.Report) (
 		return nil, api.BadRequestf("%v", err)
 	}
 	ask.Schedule = cmp.Or(schedule, ask.Schedule)
+	ask.Encryption = wire.ParseEncryption(c.request.URL.Query())
 	return h.Control.ReportBackups(ctx, c.product(), ask)
 }
 

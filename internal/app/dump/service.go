@@ -88,7 +88,8 @@ func (s *Setup) NewService() (*backup.Service, error) {
 		ScrubEvery: cfg.Scrub.Every, BaseEvery: cfg.Base.Every, Ship: cfg.Ship.Every > 0, Work: runner, Logger: s.Log}
 	if s.client != nil {
 		service.Leader = leaderClient{s.client, cfg.Product,
-			wire.Schedule{ShipEveryMs: max(0, cfg.Ship.Every.Milliseconds()), DrillEveryMs: cfg.Drill.Every.Milliseconds()}}
+			wire.Schedule{ShipEveryMs: max(0, cfg.Ship.Every.Milliseconds()), DrillEveryMs: cfg.Drill.Every.Milliseconds()},
+			wire.Encryption{Recipients: cfg.Encryption.Recipients}}
 	}
 	for _, store := range s.stores {
 		service.Stores = append(service.Stores, store.Name)

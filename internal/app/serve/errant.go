@@ -5,15 +5,22 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
+// errantSaver saves the transactions that a server has and its chain has not, encrypted like the product's backups.
+type errantSaver struct {
+	*Service
+	state func() *journal.State
+}
+
 // saveErrant copies the errant transactions in set from replica s to an object store, and returns their location there.
 // product and epoch label the copy. It only reads from s, so it does not check that this watcher still leads.
-func (p *Service) saveErrant(ctx context.Context, product string, epoch uint64, s topology.Server,
+func (p errantSaver) saveErrant(ctx context.Context, product string, epoch uint64, s topology.Server,
 	set topology.GTIDSet) (at string, err error) {
 	source, err := mysql.Open(p.mysqlConfig(s, p.credentials.Control))
 	if err != nil {
@@ -28,7 +35,7 @@ const saveRewoundTimeout = 10 * time.Second
 
 // saveRewound saves the transactions in set, which "failoverd rewind" cuts off at server s, to an object store and returns their location.
 // log is a binary log file that holds them, and version is the server's MySQL version. product and epoch label the copy.
-func (p *Service) saveRewound(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet,
+func (p errantSaver) saveRewound(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet,
 	version string, log []byte) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, saveRewoundTimeout)
 	defer cancel()
@@ -37,7 +44,14 @@ func (p *Service) saveRewound(ctx context.Context, product string, epoch uint64,
 }
 
 // storeTransactions copies the requested transactions from source to the first reachable object store, and returns their location there.
-func (p *Service) storeTransactions(ctx context.Context, source errant.Source, request errant.Request) (at string, err error) {
+func (p errantSaver) storeTransactions(ctx context.Context, source errant.Source, request errant.Request) (at string, err error) {
+	var noted *journal.Encryption
+	if product := p.state().Products[request.Product]; product != nil {
+		noted = product.Encryption
+	}
+	if request.Recipients, err = p.stores.recipients(ctx, request.Product, noted); err != nil {
+		return "", err
+	}
 	err = p.stores.withFirstReachable(func(store object.Store, name string) error {
 		request := request
 		if name != config.FirstStore {

@@ -52,7 +52,9 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	}
 	var requests *control.Service
 	recordMoves := func(term context.Context) { requests.RecordRollouts(term) }
-	w := watcher.New(watcher.Config{
+	var w *watcher.Watcher
+	saver := errantSaver{p, func() *journal.State { return w.State() }}
+	w = watcher.New(watcher.Config{
 		ID: cfg.ID, Logger: p.log, Trust: p.trust, Peers: peers, MarksTogether: peers.supportBatchedMarks,
 		Dial: func(s topology.Server) watcher.Probe {
 			probe := p.mysqlConfig(s, p.credentials.Probe)
@@ -64,7 +66,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 			session.Admit = admit
 			return must(mysql.Open(session))
 		},
-		Save: p.saveErrant,
+		Save: saver.saveErrant,
 		NewPublisher: func(announce func(context.Context, *publish.Head) error) watcher.Publisher {
 			return publish.NewPublisher(p.stores[0].store, p.key,
 				publish.Options{Trust: p.trust, Announce: announce, Elsewhere: p.stores.secondary()})
@@ -98,7 +100,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		return errors.Join(err, node.Close())
 	}
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, parts: p}
-	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
+	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: saver.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable, Members: b, Authorities: p.authorities,
 		Installation: p.installation, Activity: p.readActivity})
 	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)

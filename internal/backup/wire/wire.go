@@ -45,6 +45,8 @@ type Report struct {
 	DoneWhy string `json:"doneWhy,omitempty"`
 	// Schedule is nil from a service of an earlier release. It is sent in the query, see Schedule.Query.
 	Schedule *Schedule `json:"schedule,omitempty"`
+	// Encryption is nil from a service of an earlier release, and from one that does not know it yet. It is sent in the query too.
+	Encryption *Encryption `json:"-"`
 }
 
 // Day is what there is of one day (UTC).

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"filippo.io/age"
+
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -50,9 +52,11 @@ type Request struct {
 	CutOff bool
 	// Store is its name where people read of it. The store that people expect needs none.
 	Store string
+	// Recipients are the age public keys for which the transactions are encrypted. Without any they are not.
+	Recipients []string
 }
 
-// Manifest is the last object that is written: with it, everything is there.
+// Manifest is the last object that is written: with it, everything is there. It holds no rows and is never encrypted.
 type Manifest struct {
 	Product string `json:"product"`
 	Server  string `json:"server"`
@@ -68,13 +72,15 @@ type Manifest struct {
 	// in this way earlier, beside this manifest: the server may still have them in its data.
 	CutOff bool             `json:"cutOff,omitempty"`
 	Before topology.GTIDSet `json:"before,omitzero"`
-	// Binlog and SQL are parts to be joined in this order (cat): each is one file.
+	// Recipients are those for whom each part is an age file. Without any the parts are not encrypted.
+	Recipients []string `json:"recipients,omitempty"`
+	// Binlog and SQL are parts to be joined in this order (cat), after their decryption: each is one file.
 	Binlog  []Part    `json:"binlog"`
 	SQL     []Part    `json:"sql"`
 	SavedAt time.Time `json:"savedAt"`
 }
 
-// Part is one object.
+// Part is one object. Its size and its hash are those of the stored bytes.
 type Part struct {
 	Key    string `json:"key"`
 	Bytes  int    `json:"bytes"`
@@ -163,6 +169,9 @@ func cutOff(ctx context.Context, store object.Store, server string) (topology.GT
 }
 
 func (m Manifest) where(prefix string) (string, error) {
+	if len(m.Recipients) > 0 {
+		prefix += " (encrypted like the backups: \"age -d -i IDENTITY FILE\" reads a file)"
+	}
 	if m.Missing.Empty() {
 		return prefix, nil
 	}
@@ -171,18 +180,28 @@ func (m Manifest) where(prefix string) (string, error) {
 }
 
 // collect reads the binary log once and writes both forms as it goes.
-func collect(ctx context.Context, source Source, store object.Store, prefix string, r Request) (Manifest, error) {
+func collect(ctx context.Context, source Source, store object.Store, prefix string, r Request) (_ Manifest, err error) {
+	recipients, err := parseRecipients(r.Recipients)
+	if err != nil {
+		return Manifest{}, err
+	}
 	facts, err := source.Look(ctx)
 	if err != nil {
 		return Manifest{}, err
 	}
 	m := Manifest{Product: r.Product, Server: r.Server, UUID: facts.UUID, Version: facts.Version, Epoch: r.Epoch,
-		Set: r.Set, CutOff: r.CutOff, SavedAt: time.Now().UTC().Truncate(time.Second)}
+		Set: r.Set, CutOff: r.CutOff, Recipients: r.Recipients, SavedAt: time.Now().UTC().Truncate(time.Second)}
 	// A server refuses to send a log that begins after what its reader lacks.
 	without := facts.Executed.Minus(r.Set).Union(facts.Purged)
 	there := r.Set.Minus(r.Set.Minus(facts.Executed)).Minus(facts.Purged)
-	binlog := &parts{ctx: ctx, store: store, prefix: prefix + "/binlog"}
-	text := &parts{ctx: ctx, store: store, prefix: prefix + "/changes", suffix: ".sql"}
+	binlog := &parts{ctx: ctx, store: store, prefix: prefix + "/binlog", recipients: recipients}
+	text := &parts{ctx: ctx, store: store, prefix: prefix + "/changes", suffix: ".sql", recipients: recipients}
+	defer func() {
+		if err != nil {
+			binlog.abandon()
+			text.abandon()
+		}
+	}()
 	if err := text.write(preamble(m)); err != nil {
 		return Manifest{}, err
 	}
@@ -213,6 +232,7 @@ type parts struct {
 	ctx            context.Context // of the one Save that this is part of
 	store          object.Store
 	prefix, suffix string
+	recipients     []age.Recipient
 	buffer         bytes.Buffer
 	done           []Part
 }
@@ -236,11 +256,14 @@ func (p *parts) write(text []byte) error {
 }
 
 func (p *parts) flush() error {
-	sum := sha256.Sum256(p.buffer.Bytes())
-	part := Part{Bytes: p.buffer.Len(), SHA256: hex.EncodeToString(sum[:])}
-	part.Key = fmt.Sprintf("%s-%06d-%s%s", p.prefix, len(p.done)+1, part.SHA256[:8], p.suffix)
-	if _, err := p.store.Put(p.ctx, part.Key, bytes.Clone(p.buffer.Bytes()), object.IfAbsent); err != nil &&
-		!errors.Is(err, object.ErrConflict) {
+	body, extension, err := seal(p.buffer.Bytes(), p.recipients)
+	if err != nil {
+		return err
+	}
+	sum := sha256.Sum256(body)
+	part := Part{Bytes: len(body), SHA256: hex.EncodeToString(sum[:])}
+	part.Key = fmt.Sprintf("%s-%06d-%s%s%s", p.prefix, len(p.done)+1, part.SHA256[:8], p.suffix, extension)
+	if _, err := p.store.Put(p.ctx, part.Key, body, object.IfAbsent); err != nil && !errors.Is(err, object.ErrConflict) {
 		return err
 	}
 	p.buffer.Reset()
@@ -254,4 +277,14 @@ func (p *parts) finish() ([]Part, error) {
 	}
 	err := p.flush()
 	return p.done, err
+}
+
+// abandon removes the encrypted parts of a failed save, for each try gives them new names. Plain ones may be another saver's too.
+func (p *parts) abandon() {
+	if len(p.recipients) == 0 {
+		return
+	}
+	for _, part := range p.done {
+		_ = p.store.Delete(p.ctx, part.Key) // one that stays is in no manifest
+	}
 }

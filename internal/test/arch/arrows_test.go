@@ -107,7 +107,7 @@ var arrows = map[string][]string{
 	"app/serve": {"app", "api", "api/server",
 		"cluster", "control", "host/config", "host/owned", "host/stall", "host/textfile", "journal", "mysql", "mysql/checksum",
 		"mysql/doctor", "mysql/errant", "notify", "object", "object/s3", "panel", "panel/login", "pki", "promote", "publish",
-		"topology", "verify", "watcher",
+		"snapshot", "topology", "verify", "watcher",
 		"watcher/hook", "watcher/views"},
 	// What the commands and the demo print with.
 	"api/console": {"topology", "promote"},
@@ -197,7 +197,7 @@ var homes = map[string][]string{
 	"github.com/johannesboyne/gofakes3":   {"testenv", "internal/object/s3"},
 	"golang.org/x/text":                   {"internal/host/textfile"},
 	"github.com/miekg/dns":                {"internal/follow/rfc2136"},
-	"filippo.io/age":                      {"internal/snapshot"},
+	"filippo.io/age":                      {"internal/snapshot", "internal/mysql/errant"},
 	"github.com/coreos/go-oidc":           {"internal/panel/login"},
 	"golang.org/x/oauth2":                 {"internal/panel/login"},
 	"github.com/chromedp/":                {"testenv/browser"},

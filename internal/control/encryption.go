@@ -1,0 +1,31 @@
+package control
+
+import (
+	"context"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// noteEncryption keeps in the journal for whom a product's backups are encrypted, so that every leader knows it without the dump host.
+func (s *Service) noteEncryption(ctx context.Context, p *journal.Product, report wire.Report) {
+	if now, changed := encryptionAfter(p.Encryption, report); changed {
+		// After an error the next report tries again. The dump service needs its orders in any case.
+		_, _ = s.watcher.Propose(ctx, journal.Command{At: s.clock.Now(), Actor: "failoverd",
+			Encryption: &journal.SetEncryption{Product: p.Chain.Product, Encryption: now}})
+	}
+}
+
+// encryptionAfter returns what the journal must say after a report. A report that says nothing never takes recipients away.
+func encryptionAfter(was *journal.Encryption, report wire.Report) (now journal.Encryption, changed bool) {
+	switch {
+	case report.Encryption != nil:
+		now.Recipients = report.Encryption.Recipients
+	case report.Newest == nil, was != nil && len(was.Recipients) > 0:
+		return now, false
+	default:
+		now.Unknown = true
+	}
+	return now, was == nil || was.Unknown != now.Unknown || !slices.Equal(was.Recipients, now.Recipients)
+}

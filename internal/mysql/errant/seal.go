@@ -1,0 +1,39 @@
+package errant
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+
+	"filippo.io/age"
+)
+
+// seal returns a part as it is stored, and the extension of its name. It is not compressed, so that "age -d" alone reads it.
+func seal(plain []byte, recipients []age.Recipient) (stored []byte, extension string, err error) {
+	if len(recipients) == 0 {
+		return bytes.Clone(plain), "", nil
+	}
+	var sealed bytes.Buffer
+	w, err := age.Encrypt(&sealed, recipients...)
+	if err == nil {
+		_, err = w.Write(plain)
+	}
+	if err == nil {
+		err = w.Close()
+	}
+	if err != nil {
+		return nil, "", fmt.Errorf("encrypt: %w", err)
+	}
+	return sealed.Bytes(), ".age", nil
+}
+
+func parseRecipients(keys []string) ([]age.Recipient, error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	recipients, err := age.ParseRecipients(strings.NewReader(strings.Join(keys, "\n")))
+	if err != nil {
+		return nil, fmt.Errorf("the backups' age recipients: %w", err)
+	}
+	return recipients, nil
+}
