@@ -155,6 +155,7 @@ func (c *cli) printExported(done exportOutput, partial bool) {
 	} else {
 		what += ", as of " + at(done.Point)
 	}
+	c.printNotes(done.Notes)
 	c.printf("%s %s: %s\n", c.paint(console.Good, "exported"), console.Size(done.Bytes), what)
 	server := "an empty server"
 	if partial {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/failoverd/failoverd/internal/mysql/changes"
 	"github.com/failoverd/failoverd/internal/mysql/load"
@@ -26,6 +27,8 @@ type Exported struct {
 	Rows   int64    `json:"rows"`
 	// Commands load the files when they are run in their directory, one after the other.
 	Commands []string `json:"commands"`
+	// Notes say what the load needs, and what it leaves other than it was.
+	Notes []snapshot.Note `json:"notes,omitempty"`
 }
 
 // The files of an export.
@@ -74,7 +77,11 @@ func (e Export) Write(ctx context.Context, choice restore.Choice, contents resto
 	script := load.Script{Job: contents.Job}
 	if choice.History != nil {
 		script.Replayed = choice.History.GTIDs
+		if script.NativeAccounts, err = changes.NativeAccounts(ctx, choice.History, script.Job.Schema.Settings); err != nil {
+			return done, err
+		}
 	}
+	done.Notes = slices.Concat(contents.Notes(), script.Notes())
 	if err := file(beginFile, script.WriteBegin); err != nil {
 		return done, err
 	}
@@ -103,6 +110,12 @@ func (e Export) Write(ctx context.Context, choice restore.Choice, contents resto
 		text := fmt.Sprintf(readme, choice.Manifest.ID, choice.Manifest.Product, choice.Manifest.Version)
 		for _, command := range done.Commands {
 			text += command + "\n"
+		}
+		for _, n := range done.Notes {
+			text += "\nNote: " + n.Text + "\n"
+			if n.SQL != "" {
+				text += n.SQL + ";\n"
+			}
 		}
 		_, err := io.WriteString(w, text)
 		return err

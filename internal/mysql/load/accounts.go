@@ -60,10 +60,15 @@ func (s *Server) createAccount(ctx context.Context, cn *sql.Conn, a snapshot.Acc
 	}
 	if execf(ctx, cn, lockedSQL, who, locked(rest)) == nil {
 		s.note(snapshot.Note{Of: "account " + accountName(a), Differs: !slices.Contains(lacking, conn.ErrorNumber(err)),
-			Text: fmt.Sprintf("account %s is locked: %s", accountName(a), err), SQL: "ALTER USER " + who + " IDENTIFIED BY '…' ACCOUNT UNLOCK"})
+			Text: fmt.Sprintf("account %s is locked: %s", accountName(a), err), SQL: unlockStatement(a)})
 		return nil
 	}
 	return s.leave("account "+accountName(a), "CREATE USER "+who+" IDENTIFIED BY '…'", err)
+}
+
+// unlockStatement gives an account that was created locked a password, which a person puts in.
+func unlockStatement(a snapshot.Account) string {
+	return "ALTER USER " + quoteAccount(a.User, a.Host) + " IDENTIFIED BY '…' ACCOUNT UNLOCK"
 }
 
 // locked is the rest of the statement for a locked account.

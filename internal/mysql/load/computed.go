@@ -64,8 +64,10 @@ func (s *Server) zoneNotes() []snapshot.Note {
 	if !s.otherZone.Load() {
 		return nil
 	}
-	settings := s.job.Schema.Settings
-	return []snapshot.Note{{Text: fmt.Sprintf("stored generated columns were computed in UTC, for the source's time zone is not known here "+
-		"(%s, %s): days and hours in them may be others",
-		settings["time_zone"], settings["system_time_zone"])}}
+	return []snapshot.Note{{Text: otherZoneText(s.job.Schema.Settings)}}
+}
+
+func otherZoneText(settings map[string]string) string {
+	return fmt.Sprintf("stored generated columns were computed in UTC, for the source's time zone is not known here "+
+		"(%s, %s): days and hours in them may be others", settings["time_zone"], settings["system_time_zone"])
 }

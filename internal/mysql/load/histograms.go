@@ -23,10 +23,7 @@ func (s *Server) makeHistograms(ctx context.Context, cn *sql.Conn, t snapshot.Ta
 		}
 	}
 	for _, h := range t.Histograms {
-		statement := fmt.Sprintf(histogramSQL, quoteID(t.ID()), sqltext.Identifier(h.Column), h.Buckets)
-		if h.AutoUpdate {
-			statement += " AUTO UPDATE"
-		}
+		statement := histogramStatement(t, h)
 		var table, operation, kind, text, problem string
 		err := conn.EachRow(ctx, cn, statement, []any{&table, &operation, &kind, &text}, func() {
 			if kind != "status" {
@@ -43,4 +40,12 @@ func (s *Server) makeHistograms(ctx context.Context, cn *sql.Conn, t snapshot.Ta
 		}
 	}
 	return nil
+}
+
+func histogramStatement(t snapshot.Table, h snapshot.Histogram) string {
+	statement := fmt.Sprintf(histogramSQL, quoteID(t.ID()), sqltext.Identifier(h.Column), h.Buckets)
+	if h.AutoUpdate {
+		statement += " AUTO UPDATE"
+	}
+	return statement
 }

@@ -46,6 +46,10 @@ func (s *Server) plain(create string) string {
 	if !s.noKeyring {
 		return create
 	}
+	return withoutEncryption(create)
+}
+
+func withoutEncryption(create string) string {
 	for _, clause := range []string{encrypted, strings.Replace(encrypted, "'Y'", "'y'", 1)} {
 		if at := indexUnquoted(create, clause); at >= 0 {
 			return create[:at] + unencrypted + create[at+len(clause):]

@@ -4,11 +4,13 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -30,7 +32,8 @@ func (s *Server) makeParts(ctx context.Context, cn *sql.Conn) error {
 	parts := slices.Clone(s.job.Schema.Parts)
 	for _, a := range s.job.Schema.Accounts { // old snapshots have no parts
 		if m := pluginOf.FindStringSubmatch(a.Create[max(0, indexUnquoted(a.Create, " IDENTIFIED WITH ")):]); m != nil {
-			if !slices.ContainsFunc(parts, func(p snapshot.Part) bool { return p.Name == m[1] }) {
+			builtIn := m[1] == variables.NativePassword // no library has it
+			if !builtIn && !slices.ContainsFunc(parts, func(p snapshot.Part) bool { return p.Name == m[1] }) {
 				parts = append(parts, snapshot.Part{Kind: "authentication plugin", Name: m[1],
 					Create: "INSTALL PLUGIN " + sqltext.Identifier(m[1]) + " SONAME '" + m[1] + ".so'"})
 			}
@@ -47,9 +50,10 @@ func (s *Server) makeParts(ctx context.Context, cn *sql.Conn) error {
 			} else if conn.ErrorNumber(err) == 0 {
 				return err
 			}
+			err = fmt.Errorf("%w. Remove that cause, then create it", err)
 		}
 		s.tell(snapshot.Note{Text: p.Kind + " " + p.Name + " is at the source and not here: " + err.Error(),
 			SQL: serverPassword.ReplaceAllString(p.Create, "PASSWORD '…'")})
 	}
-	return nil
+	return s.checkNativePassword(ctx, cn)
 }

@@ -24,6 +24,8 @@ type Script struct {
 	Job restore.Job
 	// Replayed are the transactions that are applied between the snapshot and the end.
 	Replayed topology.GTIDSet
+	// NativeAccounts are the accounts to which they give mysql_native_password.
+	NativeAccounts []string
 }
 
 // WriteBegin writes the part that refuses an unfit server, and prepares a fit one.
@@ -52,6 +54,9 @@ func (s Script) WriteBegin(to io.Writer) error {
 		w.expect("@@GLOBAL.gtid_mode = 'ON'", "the binary log needs gtid_mode=ON and enforce_gtid_consistency=ON")
 		maps.Copy(globals, replayGlobals)
 	}
+	w.checkEngines()
+	w.checkKeyring()
+	w.checkNativePassword(s.NativeAccounts)
 	w.statement("CREATE DATABASE " + scriptDatabase + " CHARACTER SET utf8mb4 COLLATE utf8mb4_bin")
 	w.statement(makeLaterSQL)
 	w.makeAttempt(attemptProcedure)
@@ -67,9 +72,9 @@ func (s Script) WriteBegin(to io.Writer) error {
 	if !s.Job.Single && s.Job.Schema.Settings["partial_revokes"] == "ON" {
 		w.statement(fmt.Sprintf(setGlobalSQL, "partial_revokes", "ON"))
 	}
-	if slices.ContainsFunc(s.Job.Schema.Tables, func(t snapshot.Table) bool { return strings.Contains(t.Create, "FULLTEXT KEY") }) {
-		w.compareSettings(variables.Names(func(v variables.Variable) bool { return v.Concerns == "FULLTEXT KEY" }))
-	}
+	w.compareSettings(variables.Names(func(v variables.Variable) bool {
+		return v.Concerns != "" && slices.ContainsFunc(s.Job.Schema.Tables, contains(v.Concerns))
+	}))
 	return w.Flush()
 }
 
@@ -126,6 +131,10 @@ func (s Script) WriteEnd(to io.Writer) error {
 	if !s.Job.Single {
 		w.compareSettings(variables.Names(func(v variables.Variable) bool { return v.Keep&variables.Persisted != 0 }))
 	}
+	if slices.ContainsFunc(s.Job.Schema.Objects, staysAsleep) || !s.Replayed.Empty() {
+		w.statement(wakeEventsSQL)
+	}
+	w.zoneNote()
 	return w.Flush()
 }
 
@@ -169,6 +178,11 @@ func (w *scriptWriter) compound(sql string) {
 func (w *scriptWriter) expect(condition, otherwise string) {
 	message := "STOP: this server cannot go on: " + strings.ReplaceAll(otherwise, ",", " ") // a comma would end it
 	w.statement(fmt.Sprintf("SET sql_mode = IF(%s, @@sql_mode, %s)", condition, sqltext.Line(message)))
+}
+
+// noteIf has the client print a note if a condition holds.
+func (w *scriptWriter) noteIf(condition, text string) {
+	w.statement("SELECT " + sqltext.Line(text) + " AS note WHERE " + condition)
 }
 
 // attempt runs a statement that the server may refuse for reasons of its own. The client then prints a note that names

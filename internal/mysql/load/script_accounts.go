@@ -22,7 +22,9 @@ func (w *scriptWriter) accounts() error {
 		w.statement("SET @account = " + textLiteral(" USER "+name+how+rest) + ", @there = " + bind(accountThereSQL, a.User, a.Host))
 		w.statement(bind(alterLaterSQL, a.User, a.Host))
 		w.statement(attemptOf("account "+accountName(a), "IF(ROW_COUNT() > 0, NULL, CONCAT(IF(@there, 'ALTER', 'CREATE'), @account))"))
-		w.attemptIf("NOT "+bind(accountThereSQL, a.User, a.Host), "account "+accountName(a),
+		missing := "NOT " + bind(accountThereSQL, a.User, a.Host)
+		w.noteIf(missing, fmt.Sprintf("account %s is locked. After the load, run %s", accountName(a), unlockStatement(a)))
+		w.attemptIf(missing, "account "+accountName(a),
 			"CREATE USER "+quoteAccount(a.User, a.Host)+" IDENTIFIED WITH 'caching_sha2_password'"+noPassword+" PASSWORD EXPIRE ACCOUNT LOCK")
 		if a.SecondPassword != "" {
 			second = true
@@ -32,7 +34,20 @@ func (w *scriptWriter) accounts() error {
 	if second {
 		w.statement(flushPrivilegesSQL)
 	}
+	w.otherAccounts()
 	return nil
+}
+
+// otherAccounts has the client print the notes of Server.others.
+func (w *scriptWriter) otherAccounts() {
+	if len(w.job.Schema.Accounts) == 0 {
+		return
+	}
+	var names []string
+	for _, a := range w.job.Schema.Accounts {
+		names = append(names, sqltext.Line(accountName(a)))
+	}
+	w.statement(fmt.Sprintf(otherAccountsSQL, strings.Join(names, ", ")))
 }
 
 // grants writes the privileges one by one, because another version may not know some. Those on tables and databases come

@@ -19,7 +19,7 @@ func (w *scriptWriter) parts() {
 		if slices.Contains(made, p.Kind) {
 			w.attemptIf(missing, p.Kind+" "+p.Name, p.Create)
 		} else {
-			w.statement("SELECT " + sqltext.Line(p.Kind+" "+p.Name+" is at the source and not here") + " AS note WHERE " + missing)
+			w.noteIf(missing, p.Kind+" "+p.Name+" is at the source and not here")
 		}
 	}
 }

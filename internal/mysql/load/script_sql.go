@@ -20,7 +20,9 @@ const (
 	accountThereSQL  = `EXISTS (SELECT 1 FROM mysql.user WHERE User = ? AND Host = ?)`
 	lacksGTIDsSQL    = `GTID_SUBSET(@@GLOBAL.gtid_executed, GTID_SUBTRACT(@@GLOBAL.gtid_executed, %s))`
 	hasGTIDsSQL      = `GTID_SUBSET(%s, @@GLOBAL.gtid_executed)`
-	partThereSQL     = `EXISTS (SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_NAME = %[1]s) OR ` +
+	hasEngineSQL     = `EXISTS (SELECT 1 FROM information_schema.ENGINES WHERE SUPPORT <> 'NO' AND LOWER(ENGINE) = %[1]s) AND ` +
+		`NOT FIND_IN_SET(%[1]s, LOWER(REPLACE(@@GLOBAL.disabled_storage_engines, ' ', '')))`
+	partThereSQL = `EXISTS (SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_NAME = %[1]s) OR ` +
 		`EXISTS (SELECT 1 FROM mysql.component WHERE component_urn = %[1]s) OR EXISTS (SELECT 1 FROM mysql.func WHERE name = %[1]s) OR ` +
 		`EXISTS (SELECT 1 FROM mysql.servers WHERE Server_name = %[1]s)`
 )
@@ -80,6 +82,14 @@ BEGIN
     CALL attempt(one_what, one_statement);
   END LOOP;
 END`
+)
+
+// Queries that print a note for each row.
+const (
+	otherAccountsSQL = `SELECT CONCAT('account ', User, '@', Host, ' is not of the snapshot: it was there before and still is') AS note ` +
+		`FROM (` + accountsSQL + `) AS here WHERE CONCAT(User, '@', Host) NOT IN (%s)`
+	wakeEventsSQL = `SELECT CONCAT('an event stays disabled, for the backup does not know whether it is enabled at the master. ', ` +
+		`'If it must run: ', wake) AS note FROM (` + sleepingEventsSQL + `) AS asleep (wake)`
 )
 
 const compareGlobalSQL = `SELECT CONCAT(VARIABLE_NAME, ' is ', QUOTE(VARIABLE_VALUE), ' here and ', QUOTE(%[2]s), ' at the source') ` +

@@ -54,15 +54,20 @@ func (w *scriptWriter) table(t snapshot.Table, rows restore.TableRows) error {
 func (w *scriptWriter) place(clause string) string {
 	name := tablespace.FindStringSubmatch(clause)[1]
 	switch {
-	case strings.HasPrefix(name, "`innodb_"), slices.Contains(w.tablespaces, name): // every server has the former
-	case w.job.Single || !fileName.MatchString(name):
+	case !keepsTablespace(name, w.job.Single):
 		return ""
-	default:
+	case !builtInTablespace(name) && !slices.Contains(w.tablespaces, name):
 		w.tablespaces = append(w.tablespaces, name)
 		w.statement(fmt.Sprintf(tablespaceSQL, name, sqltext.Name(name)))
 	}
 	return clause
 }
+
+func keepsTablespace(name string, single bool) bool {
+	return builtInTablespace(name) || !single && fileName.MatchString(name)
+}
+
+func builtInTablespace(name string) bool { return strings.HasPrefix(name, "`innodb_") }
 
 // sourceZone is an expression for the time zone that Server.zone finds.
 func (w *scriptWriter) sourceZone() string {

@@ -69,13 +69,13 @@ func PutBack(ctx context.Context, server Server, before []Setting) (all error) {
 	return all
 }
 
-// keyringSQL counts the active keyrings, components and plugins. 8.0.24.
-const keyringSQL = `SELECT (SELECT COUNT(*) FROM performance_schema.keyring_component_status
+// KeyringsSQL counts the active keyrings, components and plugins. 8.0.24.
+const KeyringsSQL = `SELECT (SELECT COUNT(*) FROM performance_schema.keyring_component_status
   WHERE STATUS_KEY = 'Component_status' AND STATUS_VALUE = 'Active')
  + (SELECT COUNT(*) FROM information_schema.PLUGINS WHERE PLUGIN_TYPE = 'KEYRING' AND PLUGIN_STATUS = 'ACTIVE')`
 
 // HasKeyring reports whether a server can encrypt tables.
 func HasKeyring(ctx context.Context, server Server) (bool, error) {
-	counts, err := conn.Column[int](ctx, server, keyringSQL)
+	counts, err := conn.Column[int](ctx, server, KeyringsSQL)
 	return err == nil && counts[0] > 0, err
 }

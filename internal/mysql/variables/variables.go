@@ -126,6 +126,7 @@ var All = []Variable{
 	{Name: "authentication_policy", When: Load | Replay, Value: AsAtSource, Keep: Persisted},
 	{Name: "default_authentication_plugin", Keep: InFile},
 	{Name: NativePassword, Keep: InFile},
+	{Name: "skip_name_resolve", Keep: InFile}, // with it, accounts that were made for host names cannot log in
 	{Name: "default_password_lifetime", Keep: Persisted},
 	{Name: "password_history", When: Load | Replay, Value: "0", Keep: InFile},
 	{Name: "password_reuse_interval", When: Load | Replay, Value: "0", Keep: InFile},

@@ -34,6 +34,9 @@ func (c Choice) Contents(ctx context.Context) (Contents, error) {
 	return Contents{Job: stored.job, choice: c, stored: stored, tables: tables}, err
 }
 
+// Notes says what the snapshot does not hold exactly.
+func (c Contents) Notes() []snapshot.Note { return c.stored.notes }
+
 // Rows returns iterators that download and verify the rows of a table when they are called. Base fails at its end unless the
 // table, after its deltas, has the count and sum of the manifest.
 func (c Contents) Rows(ctx context.Context, id snapshot.TableID) TableRows {

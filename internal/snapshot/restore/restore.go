@@ -15,6 +15,8 @@ type Server interface {
 	binlog.Player
 	// Lock keeps other restores out of the server until release is called.
 	Lock(ctx context.Context) (release func(), err error)
+	// CheckReplay refuses a server at which the replay is known to stop. It is called before anything is loaded.
+	CheckReplay(ctx context.Context, r binlog.Replay) error
 	// Open returns the target that loads the snapshot. If replayFollows is true, the restore counts as unfinished until Forget.
 	Open(replayFollows bool) (ResumableTarget, error)
 	// DisabledEvents returns notes on the scheduled events that the replay left disabled.
@@ -77,6 +79,9 @@ func (c Choice) Restore(ctx context.Context, server Server, o Options) (result R
 		return result, err
 	}
 	defer release()
+	if err := c.checkReplay(ctx, server, o); err != nil {
+		return result, err
+	}
 	target, err := server.Open(c.History != nil)
 	if err != nil {
 		return result, err
@@ -91,7 +96,7 @@ func (c Choice) Restore(ctx context.Context, server Server, o Options) (result R
 		return result, nil
 	}
 	history := *c.History
-	history.Omit = binlog.Omit{Accounts: o.Without.Accounts, Events: o.Without.Events, AllButRowsOf: o.rowsOf}
+	history.Omit = o.omit()
 	c.History = &history
 	if err := c.replay(ctx, server, target, o, &result); err != nil {
 		return result, &ReplayError{err}

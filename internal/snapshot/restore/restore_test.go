@@ -37,6 +37,8 @@ func (s *recordingServer) Play(context.Context, binlog.Replay) ([]snapshot.Note,
 	return nil, s.playErr
 }
 
+func (s *recordingServer) CheckReplay(context.Context, binlog.Replay) error { return nil }
+
 func (s *recordingServer) DisabledEvents(context.Context) ([]snapshot.Note, error) {
 	return []snapshot.Note{{Text: "an event"}}, nil
 }

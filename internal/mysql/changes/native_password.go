@@ -1,0 +1,56 @@
+package changes
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/failoverd/failoverd/internal/mysql/variables"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// CheckReplay refuses a server at which the replay would stop for lack of mysql_native_password. It changes nothing.
+func (p *Player) CheckReplay(ctx context.Context, r binlog.Replay) error {
+	if omit := r.History.Omit; omit.Accounts || len(omit.AllButRowsOf) > 0 || !variables.HadNativePassword(r.Settings) {
+		return nil
+	}
+	db, err := open(p.config)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	support, err := variables.NativeSupportOf(ctx, db)
+	if err != nil {
+		return fmt.Errorf("server %s: %w", p.config.Addr, err)
+	}
+	if support == variables.NativeActive {
+		return nil
+	}
+	accounts, err := NativeAccounts(ctx, r.History, r.Settings)
+	if err != nil || len(accounts) == 0 {
+		return err
+	}
+	return fmt.Errorf("nothing was loaded, for the replay would stop: the binary log sets passwords of %s with %s, which this server "+
+		"does not take; %s. Or leave the accounts out with --without-accounts", variables.AccountsText(accounts), variables.NativePassword,
+		support.Remedy())
+}
+
+// NativeAccounts returns the accounts to which a history gives mysql_native_password. It reads the history only if the settings of its
+// snapshot allow any.
+func NativeAccounts(ctx context.Context, h *binlog.History, settings map[string]string) (accounts []string, err error) {
+	if !variables.HadNativePassword(settings) {
+		return nil, nil
+	}
+	err = h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {
+		if replication.EventType(e.Raw[4]) == replication.QUERY_EVENT {
+			_, statement, _ := cutQuery(e.Raw)
+			accounts = append(accounts, variables.NativeAccounts(statement)...)
+		}
+		return nil
+	})
+	slices.Sort(accounts)
+	return slices.Compact(accounts), err
+}

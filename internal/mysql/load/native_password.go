@@ -1,0 +1,60 @@
+package load
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// checkNativePassword says before the first row what becomes of the accounts with mysql_native_password.
+func (s *Server) checkNativePassword(ctx context.Context, cn *sql.Conn) error {
+	accounts := nativeAccounts(s.job.Schema)
+	if len(accounts) == 0 {
+		return nil
+	}
+	support, err := variables.NativeSupportOf(ctx, cn)
+	if err != nil {
+		return err
+	}
+	if support != variables.NativeActive {
+		s.tell(snapshot.Note{Text: lockedNativeText(accounts, support)})
+		return nil
+	}
+	version, err := one[string](ctx, cn, versionSQL)
+	if s.opts.Settle && topology.ParseVersion(version).AtLeast(8, 4, 0) && !topology.ParseVersion(s.job.Version).AtLeast(8, 4, 0) {
+		s.tell(snapshot.Note{Text: fmt.Sprintf("the new my.cnf has %s=ON for the accounts %s. Every server that replicates from this one "+
+			"needs that option too", variables.NativePassword, variables.AccountsText(accounts))})
+	}
+	return err
+}
+
+// checkNativePassword writes what Server.checkNativePassword says, and stops a load at which the binary log would fail. logged are
+// the accounts to which that gives the plugin.
+func (w *scriptWriter) checkNativePassword(logged []string) {
+	accounts := nativeAccounts(w.job.Schema)
+	for _, support := range []variables.NativeSupport{variables.NativeDisabled, variables.NativeRemoved} {
+		is := variables.NativeSupportSQL + " = " + sqltext.Line(string(support))
+		if len(logged) > 0 {
+			w.expect("NOT ("+is+")", "the binary log needs "+variables.NativePassword+"; "+support.Remedy())
+		} else if len(accounts) > 0 {
+			w.noteIf(is, lockedNativeText(accounts, support))
+		}
+	}
+}
+
+func nativeAccounts(schema snapshot.Schema) (accounts []string) {
+	for _, a := range schema.Accounts {
+		accounts = append(accounts, variables.NativeAccounts(a.Create)...)
+	}
+	return accounts
+}
+
+func lockedNativeText(accounts []string, support variables.NativeSupport) string {
+	return fmt.Sprintf("accounts with %s are locked here and need new passwords: %s. To keep their passwords, stop now; %s",
+		variables.NativePassword, variables.AccountsText(accounts), support.Remedy())
+}

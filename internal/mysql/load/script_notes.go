@@ -1,0 +1,81 @@
+package load
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// Notes says what a load of the script needs, or leaves other than it was, as far as that is known without the server. The client
+// prints the rest.
+func (s Script) Notes() (notes []snapshot.Note) {
+	accounts := slices.Concat(nativeAccounts(s.Job.Schema), s.NativeAccounts)
+	if slices.Sort(accounts); len(accounts) > 0 {
+		notes = append(notes, snapshot.Note{Text: fmt.Sprintf("accounts use %[1]s: %[2]s. To keep them, a MySQL 8.4 must be started with "+
+			"%[1]s=ON before the load. MySQL 9 has no such plugin", variables.NativePassword, variables.AccountsText(slices.Compact(accounts)))})
+	}
+	for _, o := range s.Job.Schema.Objects {
+		if staysAsleep(o) {
+			notes = append(notes, snapshot.Note{Text: fmt.Sprintf("event %s.%s stays disabled, for the backup does not know whether it is "+
+				"enabled at the master. The last command of the load prints the statement that enables it", o.Database, o.Name)})
+		}
+	}
+	for _, t := range s.Job.Schema.Tables {
+		if s.losesPlace(t) {
+			notes = append(notes, snapshot.Note{Text: fmt.Sprintf("table %s is loaded into the server's usual place, not into its "+
+				"directory or tablespace", t.ID())})
+		}
+		for _, h := range t.Histograms {
+			notes = append(notes, snapshot.Note{Text: fmt.Sprintf("the histogram of %s.%s is not exported. After the load, run", t.ID(), h.Column),
+				SQL: histogramStatement(t, h)})
+		}
+	}
+	return notes
+}
+
+// staysAsleep reports whether an event is created as one that came by replication, see awake.
+func staysAsleep(o snapshot.Object) bool { return o.Asleep && o.AtMaster == snapshot.EventUnknown }
+
+// losesPlace reports whether a table has a directory, or a tablespace that it cannot keep.
+func (s Script) losesPlace(t snapshot.Table) bool {
+	d, err := parseDefinition(t.Create)
+	return err == nil && (directory.MatchString(d.tail) || slices.ContainsFunc(tablespace.FindAllStringSubmatch(d.tail, -1),
+		func(m []string) bool { return !keepsTablespace(m[1], s.Job.Single) }))
+}
+
+// checkEngines stops the load at a server that lacks the engine of a table, as Server.checkFixed does.
+func (w *scriptWriter) checkEngines() {
+	var engines []string
+	for _, t := range w.job.Schema.Tables {
+		if engine := strings.ToLower(t.Engine); engine != "" && !slices.Contains(engines, engine) {
+			engines = append(engines, engine)
+			w.expect(fmt.Sprintf(hasEngineSQL, sqltext.Line(engine)), fmt.Sprintf("enable the engine %s for table %s", t.Engine, t.ID()))
+		}
+	}
+}
+
+// checkKeyring stops the load at a server that cannot create what is encrypted at the source.
+func (w *scriptWriter) checkKeyring() {
+	for _, t := range w.job.Schema.Tables {
+		if withoutEncryption(t.Create) != t.Create {
+			w.expect("("+variables.KeyringsSQL+") > 0", fmt.Sprintf("set up a keyring for the encrypted table %s", t.ID()))
+			return
+		}
+	}
+}
+
+// zoneNote has the client print the note of Server.zoneNotes.
+func (w *scriptWriter) zoneNote() {
+	settings := w.job.Schema.Settings
+	zone := settings["time_zone"]
+	if zone == "SYSTEM" {
+		zone = settings["system_time_zone"]
+	}
+	if !slices.Contains([]string{"", "UTC", "GMT", "+00:00"}, zone) && slices.ContainsFunc(w.job.Schema.Tables, computes) {
+		w.noteIf(w.sourceZone()+" = '+00:00'", otherZoneText(settings))
+	}
+}

@@ -1,0 +1,77 @@
+package variables
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+)
+
+// NativeSupport says whether a server takes accounts with mysql_native_password. MySQL 8.0 does, 8.4 does with an option, and 9.0
+// has removed the plugin.
+type NativeSupport string
+
+// The values are those of NativeSupportSQL.
+const (
+	NativeActive   NativeSupport = "ACTIVE"
+	NativeDisabled NativeSupport = "DISABLED"
+	NativeRemoved  NativeSupport = "REMOVED"
+)
+
+// NativeSupportSQL is an expression for a server's NativeSupport.
+const NativeSupportSQL = `COALESCE((SELECT IF(PLUGIN_STATUS = 'ACTIVE', 'ACTIVE', 'DISABLED') FROM information_schema.PLUGINS ` +
+	`WHERE PLUGIN_NAME = '` + NativePassword + `'), 'REMOVED')`
+
+// NativeSupportOf asks a server.
+func NativeSupportOf(ctx context.Context, server Server) (NativeSupport, error) {
+	found, err := conn.Column[string](ctx, server, "SELECT "+NativeSupportSQL)
+	if err != nil {
+		return "", err
+	}
+	return NativeSupport(found[0]), nil
+}
+
+// Remedy says which server takes such accounts, to a person whose server does not.
+func (n NativeSupport) Remedy() string {
+	if n == NativeRemoved {
+		return "MySQL 9 has no such plugin and no option for it: use a MySQL 8.4 with " + NativePassword + "=ON in my.cnf"
+	}
+	return "start an empty server with " + NativePassword + "=ON in my.cnf"
+}
+
+// HadNativePassword reports whether the source of a snapshot could create such accounts. source holds what the snapshot recorded.
+func HadNativePassword(source map[string]string) bool {
+	return source[NativePassword] == "ON" || strings.HasPrefix(source["version"], "8.0.")
+}
+
+// NativeAccounts returns the accounts, as user@host, to which a statement gives mysql_native_password. The server names the
+// plugin in SHOW CREATE USER, and in the binary log for every statement that sets a password.
+func NativeAccounts(statement string) (accounts []string) {
+	head := sqltext.Head(statement, sqltext.Mode{}, 2)
+	if !sqltext.Begins(head, "CREATE USER") && !sqltext.Begins(head, "ALTER USER") {
+		return nil
+	}
+	tokens, _ := sqltext.Tokens(statement, sqltext.Mode{})
+	bare := func(t sqltext.Token) string { return strings.Trim(t.Text, "'`\"") }
+	for i := 3; i+2 < len(tokens); i++ {
+		if sqltext.Begins(tokens[i:], "IDENTIFIED WITH") && strings.EqualFold(bare(tokens[i+2]), NativePassword) {
+			name := bare(tokens[i-1])
+			if tokens[i-2].Is("@") {
+				name = bare(tokens[i-3]) + "@" + name
+			}
+			accounts = append(accounts, name)
+		}
+	}
+	return accounts
+}
+
+// AccountsText names the first of some accounts.
+func AccountsText(accounts []string) string {
+	const most = 5
+	if len(accounts) > most {
+		accounts = append(slices.Clone(accounts[:most]), "…")
+	}
+	return strings.Join(accounts, ", ")
+}

@@ -1,0 +1,26 @@
+package restore
+
+import (
+	"context"
+
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+)
+
+// checkReplay asks the server whether it can replay the chosen binary log, so that no load is begun in vain.
+func (c Choice) checkReplay(ctx context.Context, server Server, o Options) error {
+	if c.History == nil || c.History.GTIDs.Empty() {
+		return nil
+	}
+	schema, err := c.Schema(ctx)
+	if err != nil {
+		return err
+	}
+	history := *c.History
+	history.Omit = o.omit()
+	return server.CheckReplay(ctx, replayOf(c.Manifest, schema, &history, nil))
+}
+
+// omit is what the options leave out of the binary log.
+func (o Options) omit() binlog.Omit {
+	return binlog.Omit{Accounts: o.Without.Accounts, Events: o.Without.Events, AllButRowsOf: o.rowsOf}
+}
