@@ -125,7 +125,17 @@ func (c *cli) chooseAndRestore(ctx context.Context, product string, r restoreFla
 		return done, c.noChoice(err, product, choice.Manifest, r)
 	}
 	done.Server = r.into + r.dir
-	switch err = c.runPlan(ctx, &choice, r, &done); {
+	err = c.runPlan(ctx, &choice, r, &done)
+	if _, explained := errors.AsType[*exitError](err); err != nil && !explained && ctx.Err() == nil {
+		if failed := failedCheck(err, product, choice.Choice, r); failed != nil {
+			return done, failed
+		}
+	}
+	switch {
+	case err == nil && done.Report.Differs() && !r.member:
+		done.Ms = time.Since(began).Milliseconds()
+		return done, errors.Join(c.printRestored(done, choice.History, r), &exitError{code: exitFailed,
+			message: "the server is restored, but it differs from the backup", hint: "the notes say what differs"})
 	case errors.Is(err, restore.ErrIncomplete):
 		done.Ms = time.Since(began).Milliseconds()
 		return done, errors.Join(c.printRestored(done, choice.History, r), &exitError{code: exitFailed, message: err.Error(),

@@ -20,6 +20,9 @@ func (c *cli) noChoice(err error, product string, m snapshot.Manifest, r restore
 	var gone *restore.GoneError
 	var ambiguous *restore.AmbiguousError
 	var short *binlog.ShortError
+	if unfit := unfitSnapshot(err, product, m, r); unfit != nil {
+		return unfit
+	}
 	switch {
 	case errors.Is(err, snapshot.ErrNoTimeline):
 		return &exitError{code: exitUsage, message: err.Error(), cause: err, hint: fmt.Sprintf("\"failoverd backup ls %s\" lists them", product)}
@@ -42,10 +45,7 @@ func (c *cli) noChoice(err error, product string, m snapshot.Manifest, r restore
 			hint: "nothing was started. Without --method and --snapshot the command takes a snapshot that fits. A physical base is " +
 				"restored whole with --new, by a --mysqld of its MySQL series"}
 	case errors.As(err, &gone):
-		hint := "drop its databases, failoverd_restore last, and give the same command again"
-		if r.dir != "" {
-			hint = "remove the directory, and give the same command again"
-		}
+		hint := r.startOver() + ", and give the same command again"
 		return &exitError{code: exitRefused, message: fmt.Sprintf("%s holds an unfinished restore of snapshot %s, which no store has any more",
 			r.into+r.dir, gone.ID), hint: hint}
 	case m.ID != "" && (errors.Is(err, binlog.ErrHistory) || errors.Is(err, restore.ErrUnreadable) || errors.Is(err, snapshot.ErrDamaged)):
@@ -70,6 +70,7 @@ func explainRestoreError(ctx context.Context, err error, r restoreFlags, done re
 	switch {
 	case inReplay && errors.Is(err, changes.ErrNotAsLeft):
 		e.code, e.hint = exitRefused, "nothing was changed. Use an empty server, or a point in time after all that this one holds"
+		return e
 	case inReplay && r.dir == "":
 		e.hint = "the snapshot is restored, the binary log only in part: run the same command again to continue"
 	case inReplay:

@@ -57,9 +57,9 @@ func (c *cli) runPlan(ctx context.Context, plan *restore.Plan, r restoreFlags, d
 		if _, unusable := errors.AsType[*dump.UnusableBaseError](err); !unusable {
 			return err
 		}
-		if !plan.FallBack() {
+		if !plan.FallBack(ctx) {
 			return &exitError{code: exitFailed, message: err.Error(), cause: err,
-				hint: "nothing is left of it. --method logical restores a logical snapshot, and --snapshot an older base"}
+				hint: "nothing is left of it. --method logical restores a logical snapshot, and --snapshot another base"}
 		}
 		fmt.Fprintf(c.err, "warning: %v\n", err)
 	}

@@ -29,6 +29,9 @@ func (c *cli) sayPlan(choice restore.Choice) {
 	c.printf("snapshot %s from store %s: %s, %s, as of %s\n", c.paint(console.Bold, m.ID), choice.From.Name, holdsText(m),
 		console.Size(m.Totals.Bytes), at(m.Point))
 	c.say("", "following "+timelineText(choice.Timeline))
+	if around := choice.Around(); around != "" {
+		c.say("  note: ", around)
+	}
 	for _, w := range m.Warnings { // before hours of loading, and again at the end
 		c.say("  note: ", "of the snapshot: "+w)
 	}

@@ -2,6 +2,7 @@ package dump
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -30,6 +31,9 @@ func (s *Setup) autoRestore(ctx context.Context, repository *snapshot.Repository
 			return id, err
 		}})
 	defer choice.Release()
+	if damaged, is := errors.AsType[*restore.DamagedError](err); is && damaged.Resumed {
+		err = fmt.Errorf("%w. Its restore is unfinished: start the server on an empty data directory", err)
+	}
 	if err != nil {
 		return backup.RestoreResult{}, err
 	}
@@ -45,6 +49,9 @@ func (s *Setup) autoRestore(ctx context.Context, repository *snapshot.Repository
 	what := "snapshot " + choice.Manifest.ID
 	if result.Replayed > 0 {
 		what += fmt.Sprintf(" and the binary log up to %sZ (transactions: %d)", result.Last.UTC().Format(time.DateTime), result.Replayed)
+	}
+	if around := choice.Around(); around != "" {
+		what += "; " + around
 	}
 	return backup.RestoreResult{Snapshot: choice.Manifest.ID, What: what}, nil
 }

@@ -11,11 +11,13 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/changes"
 	source "github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // cloner returns what copies the server's files for a physical base. The configuration must name base.dir.
@@ -58,12 +60,25 @@ func (n NewServer) restoreBase(ctx context.Context, choice restore.Choice, o res
 	notes, err := load.Settle(ctx, server.Config(), schema)
 	result.Report.Notes = notes
 	if err == nil {
-		err = choice.AfterUnpack(ctx, RestoreServer(server.Config(), load.Options{Tell: n.Warn}), o, &result)
+		err = choice.AfterUnpack(ctx, RestoreServer(server.Config(), load.Options{Tell: n.Warn}), server.Executed, o, &result)
+	}
+	if ctx.Err() == nil && outdated(choice, err) {
+		return result, &UnusableBaseError{errors.Join(fmt.Errorf("physical base %s: %w", choice.Manifest.ID, err), server.Remove())}
 	}
 	if err == nil {
 		err = server.Forget(ctx)
 	}
 	return result, stopRestored(ctx, server, o, err)
+}
+
+// outdated reports whether the error of a replay shows that a physical base lacks what a newer snapshot holds.
+func outdated(choice restore.Choice, err error) bool {
+	if stopped, is := errors.AsType[*changes.StoppedError](err); is && !stopped.Passing() {
+		gtid, err := topology.ParseGTIDSet(stopped.GTID)
+		return err == nil && choice.Passes(gtid)
+	}
+	_, differs := errors.AsType[*restore.DiffersError](err)
+	return differs
 }
 
 // startOnBase unpacks a physical base and starts a server on it, or starts the one of an unfinished restore.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/changes"
+	source "github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -92,6 +93,11 @@ func (s restoreServer) Lock(ctx context.Context) (release func(), err error) {
 func (s restoreServer) Open(replayFollows bool) (restore.ResumableTarget, error) {
 	s.options.Keep = replayFollows
 	return load.New(s.cfg, s.options)
+}
+
+// Read implements restore.Readable.
+func (s restoreServer) Read(ctx context.Context, workers int) (snapshot.Point, error) {
+	return source.New(s.cfg).Open(ctx, workers)
 }
 
 // DisabledEvents returns notes on the scheduled events that the replay left disabled.

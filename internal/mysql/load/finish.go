@@ -131,17 +131,22 @@ func (s *Server) finished(ctx context.Context) error {
 	if s.opts.Keep {
 		return nil
 	}
-	executed, err := conn.Column[string](ctx, s.db, executedSQL)
-	if err != nil {
-		return fmt.Errorf("server %s: %w", s.cfg.Addr, err)
-	}
-	if have, err := topology.ParseGTIDSet(executed[0]); err != nil {
-		return fmt.Errorf("server %s: %w", s.cfg.Addr, err)
+	if have, err := s.Executed(ctx); err != nil {
+		return err
 	} else if more := have.Minus(s.job.GTIDs); !more.Empty() {
 		return fmt.Errorf("server %s: binary log was played into it after the snapshot, %d transactions: take an empty server",
 			s.cfg.Addr, more.Count())
 	}
 	return s.Forget(ctx)
+}
+
+// Executed implements restore.ResumableTarget.
+func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
+	executed, err := conn.Column[string](ctx, s.db, executedSQL)
+	if err != nil {
+		return topology.GTIDSet{}, fmt.Errorf("server %s: %w", s.cfg.Addr, err)
+	}
+	return topology.ParseGTIDSet(executed[0])
 }
 
 // Forget removes what Keep left. The server stays closed.

@@ -49,9 +49,14 @@ type Choice struct {
 	Timeline snapshot.Timeline
 	// History is the binary log to replay after the snapshot. It is nil if there is no replay.
 	History *binlog.History
+	// Earlier names a snapshot to begin at if this one turns out to be damaged. It is empty if there is none.
+	Earlier string
 
-	codec *snapshot.Codec
-	lease *snapshot.Lease
+	codec  *snapshot.Codec
+	lease  *snapshot.Lease
+	wanted Wanted
+	newer  *newerSnapshot // nil unless the replay passes one
+	around string         // the newest damaged snapshot that would have been chosen
 }
 
 // Release ends the lease that keeps the snapshot from being pruned, if Choose took one.
@@ -67,6 +72,17 @@ func (e *GoneError) Error() string {
 	return fmt.Sprintf("the restore of snapshot %s is unfinished, and no store has that snapshot any more", e.ID)
 }
 
+// PastError means that a snapshot which was named, or whose restore is unfinished, is from after the point that was asked for.
+type PastError struct {
+	ID      string
+	Point   time.Time
+	Resumed bool
+}
+
+func (e *PastError) Error() string {
+	return fmt.Sprintf("snapshot %s is as of %s, which is after the point that was asked for", e.ID, e.Point.UTC().Format(time.RFC3339Nano))
+}
+
 // AmbiguousError means that two timelines could be meant.
 type AmbiguousError struct {
 	// Current is the one that a restore follows unless it is told otherwise.
@@ -79,23 +95,36 @@ func (e *AmbiguousError) Error() string { return e.Why }
 // ErrUnreadable means that a snapshot which cannot be read may hold more than the restore would bring.
 var ErrUnreadable = errors.New("a newer snapshot cannot be read")
 
-// Choose selects the snapshot and the binary log for a restore. It never chooses less than w asks for. An error wraps
-// snapshot.ErrNoSnapshot, snapshot.ErrNoTimeline, ErrDiverged, ErrUnreadable, binlog.ErrHistory, an AmbiguousError or a GoneError.
-// Even with an error, c.Manifest is set if a snapshot was found.
-func Choose(ctx context.Context, repository *snapshot.Repository, w Wanted) (c Choice, err error) {
-	c.codec = repository.Codec
-	if w.Fits == nil {
-		w.Fits = snapshot.Manifest.Logical
-	}
+// Choose selects the snapshot and the binary log for a restore. It never chooses less or more than w asks for. An error wraps
+// snapshot.ErrNoSnapshot, snapshot.ErrNoTimeline, ErrDiverged, ErrUnreadable, binlog.ErrHistory, an AmbiguousError, a GoneError,
+// a PastError or a DamagedError. Even with an error, c.Manifest is set if a snapshot was found.
+func Choose(ctx context.Context, repository *snapshot.Repository, w Wanted) (Choice, error) {
 	s := &choosing{Wanted: w, repository: repository}
-	if c.From, c.Manifest, err = s.snapshot(ctx); err != nil {
-		return c, err
+	c, err := s.pick(ctx)
+	if err == nil {
+		err = s.follow(ctx, &c)
 	}
-	c.Timeline = s.line.Last()
+	return c, err
+}
+
+// pick chooses the snapshot, and reads nothing of the binary log.
+func (s *choosing) pick(ctx context.Context) (c Choice, err error) {
+	if s.Fits == nil {
+		s.Fits = snapshot.Manifest.Logical
+	}
+	w := s.Wanted
+	c.codec, c.wanted = s.repository.Codec, w
+	if c.From, c.Manifest, err = s.snapshot(ctx); err != nil {
+		return c, s.damaged(err, c.Manifest, false)
+	}
+	c.Timeline, c.around = s.line.Last(), s.around.ID
 	if w.Snapshot == "" && w.Unfinished != nil {
-		if err := c.chooseUnfinished(ctx, repository, w); err != nil {
+		if err := s.chooseUnfinished(ctx, &c); err != nil {
 			return c, err
 		}
+	}
+	if s.past(c.Manifest) {
+		return c, &PastError{ID: c.Manifest.ID, Point: c.Manifest.Point, Resumed: w.Snapshot == ""}
 	}
 	if c.Manifest.Physical && !w.Fits(c.Manifest) {
 		return c, fmt.Errorf("%s is a physical base, which holds files and no rows: %w", c.Manifest.ID, ErrMethod)
@@ -108,16 +137,33 @@ func Choose(ctx context.Context, repository *snapshot.Repository, w Wanted) (c C
 			c.Manifest.Timeline, c.Timeline.Number)
 	}
 	c.hold(ctx, w.LeasePurpose)
-	if w.SnapshotOnly {
-		return c, nil
+	return c, nil
+}
+
+// follow adds the binary log to the picked snapshot. After an error the choice has no lease.
+func (s *choosing) follow(ctx context.Context, c *Choice) (err error) {
+	defer func() {
+		if c.Earlier = s.independent(c.Manifest); err != nil {
+			c.Release()
+			c.lease = nil
+		}
+	}()
+	if s.SnapshotOnly {
+		if s.Snapshot != "" {
+			return nil
+		}
+		if err := s.unreadable(ctx, c.Manifest, s.around.Point); err != nil || s.around.GTIDs.Empty() {
+			return err
+		}
+		s.ToGTIDs = s.around.GTIDs // the binary log brings what the damaged snapshot held
 	}
 	if c.History, err = s.history(ctx, c.Manifest); err != nil {
-		c.Release()
-		c.lease = nil
-	} else if w.Snapshot == "" {
-		s.beforePrepared(ctx, &c)
+		return err
 	}
-	return c, err
+	if s.Snapshot == "" && !s.resumed {
+		s.beforePrepared(ctx, c)
+	}
+	return s.findNewer(ctx, c)
 }
 
 // hold moves the lease to the chosen snapshot, unless purpose is empty. The lease is optional: without it, a prune can at
@@ -137,6 +183,8 @@ type choosing struct {
 	line       snapshot.Lineage
 	held       []snapshot.StoredSnapshot
 	unread     []error
+	around     snapshot.Manifest // the newest one that was passed over because it is damaged
+	resumed    bool
 }
 
 // snapshot returns the named snapshot, or else the newest one of the lineage before the wanted point, and its store.
@@ -169,7 +217,13 @@ func (s *choosing) snapshot(ctx context.Context) (from snapshot.NamedStore, m sn
 				return from, m, err
 			}
 			s.repository.Tell(fmt.Errorf("%w; an older snapshot is tried", err)) // a listing does not read all of a manifest
+			if s.around.ID == "" {
+				s.around = h.Manifest
+			}
 		}
+	}
+	if s.around.ID != "" {
+		return from, m, fmt.Errorf("every snapshot before that point is damaged: %w", err)
 	}
 	if !s.ToGTIDs.Empty() && len(s.held) > 0 {
 		return from, m, errors.Join(append(s.unread,
@@ -189,6 +243,12 @@ func (s *choosing) precedes(m snapshot.Manifest) bool {
 		(s.ToGTIDs.Empty() || s.ToGTIDs.Contains(m.GTIDs)) && (s.Before.Empty() || !m.GTIDs.Contains(s.Before))
 }
 
+// past reports whether a snapshot holds more than was asked for. A GTID set that it lacks a part of is still ahead of it.
+func (s *choosing) past(m snapshot.Manifest) bool {
+	return !s.ToTime.IsZero() && m.Point.After(s.ToTime) || !s.Before.Empty() && m.GTIDs.Contains(s.Before) ||
+		!s.ToGTIDs.Empty() && m.GTIDs.Contains(s.ToGTIDs) && !s.ToGTIDs.Contains(m.GTIDs)
+}
+
 // history returns the binary log to replay after a snapshot.
 func (s *choosing) history(ctx context.Context, m snapshot.Manifest) (*binlog.History, error) {
 	h, err := binlog.FindHistory(ctx, binlog.HistoryRequest{Repository: s.repository, Lineage: s.line, From: m.GTIDs,
@@ -199,10 +259,10 @@ func (s *choosing) history(ctx context.Context, m snapshot.Manifest) (*binlog.Hi
 	if err := s.ambiguity(h); err != nil {
 		return nil, err
 	}
-	if s.ToTime.IsZero() && s.ToGTIDs.Empty() && s.Before.Empty() {
-		return h, s.shortfall(ctx, m, h)
+	if err := s.shortfall(m, h); err != nil || !s.ToTime.IsZero() || !s.ToGTIDs.Empty() || !s.Before.Empty() {
+		return h, err
 	}
-	return h, nil
+	return h, s.unreadable(ctx, m, h.Until)
 }
 
 // ambiguity says why the person has to name the timeline, if they have not.
@@ -220,38 +280,43 @@ func (s *choosing) ambiguity(h *binlog.History) error {
 	return nil
 }
 
-// shortfall says what a newer snapshot shows to be missing from a restore to the end.
-func (s *choosing) shortfall(ctx context.Context, m snapshot.Manifest, h *binlog.History) error {
+// shortfall says what a newer snapshot shows to be missing from a restore.
+func (s *choosing) shortfall(m snapshot.Manifest, h *binlog.History) error {
 	reached := m.GTIDs.Union(h.GTIDs).Union(h.LeftOut)
 	for _, newer := range s.held {
 		if newer.Point.After(m.Point) && s.precedes(newer.Manifest) && !reached.Contains(newer.GTIDs) {
 			return fmt.Errorf("%w: snapshot %s holds %s, and no segment has them", binlog.ErrHistory, newer.ID, newer.GTIDs.Minus(reached))
 		}
 	}
+	return nil
+}
+
+// unreadable says that a snapshot which cannot be read is newer than m, and than the time until which the restore lacks nothing.
+func (s *choosing) unreadable(ctx context.Context, m snapshot.Manifest, until time.Time) error {
 	if len(s.unread) == 0 || s.line.Last().Number != s.timelines.Current().Number {
 		return nil
 	}
 	newest := s.repository.NewestName(ctx)
 	began, _ := snapshot.TimeOfID(newest)
 	listed := slices.ContainsFunc(s.held, func(h snapshot.StoredSnapshot) bool { return h.ID == newest })
-	if !listed && began.After(m.Point) && began.After(h.Until) {
+	if !listed && began.After(m.Point) && began.After(until) {
 		return fmt.Errorf("%w, and the binary log does not reach it: %w", ErrUnreadable, errors.Join(s.unread...))
 	}
 	return nil
 }
 
 // chooseUnfinished changes the choice to the snapshot of an interrupted restore, if the target server holds one.
-func (c *Choice) chooseUnfinished(ctx context.Context, repository *snapshot.Repository, w Wanted) error {
-	id, err := w.Unfinished(ctx)
-	if err != nil || id == "" || id == c.Manifest.ID {
+func (s *choosing) chooseUnfinished(ctx context.Context, c *Choice) error {
+	id, err := s.Unfinished(ctx)
+	if s.resumed = id != ""; err != nil || id == "" || id == c.Manifest.ID {
 		return err
 	}
-	place, m, err := repository.Find(ctx, id, time.Time{})
+	place, m, err := s.repository.Find(ctx, id, time.Time{})
 	if errors.Is(err, snapshot.ErrNoSnapshot) {
 		return &GoneError{ID: id}
 	}
 	if err == nil {
 		c.From, c.Manifest = place, m
 	}
-	return err
+	return s.damaged(err, m, true)
 }

@@ -16,7 +16,17 @@ type Difference struct {
 	Of    string // the object's kind and name
 	Text  string
 	Extra bool // the snapshot does not have it
+
+	kind string
+	id   snapshot.TableID // of an account, its user as the Name
 }
+
+// The kinds of a Difference besides those of snapshot.Object.
+const (
+	kindDatabase = "database"
+	kindTable    = "table"
+	kindAccount  = "account"
+)
 
 func (d Difference) String() string { return d.Of + " " + d.Text }
 
@@ -24,24 +34,30 @@ func (d Difference) String() string { return d.Of + " " + d.Text }
 // It also ignores the accounts in own (user@host), which exist only for the restore.
 func CompareSchemas(want, have snapshot.Schema, own ...string) []Difference {
 	var all []Difference
-	all = append(all, diffByName("database", want.Databases, have.Databases,
-		func(d snapshot.Database) string { return d.Name },
+	all = append(all, diffByName(want.Databases, have.Databases,
+		func(d snapshot.Database) Difference {
+			return subject(kindDatabase, d.Name, snapshot.TableID{Database: d.Name})
+		},
 		func(d snapshot.Database) []string { return []string{d.Create} })...)
-	all = append(all, diffByName("table", want.Tables, have.Tables,
-		func(t snapshot.Table) string { return t.ID().String() },
+	all = append(all, diffByName(want.Tables, have.Tables,
+		func(t snapshot.Table) Difference { return subject(kindTable, t.ID().String(), t.ID()) },
 		func(t snapshot.Table) []string {
 			return []string{t.Create, t.Engine, t.KeyName, columnsText(t), fmt.Sprint(t.Key), fmt.Sprint(t.AutoIncrement)}
 		})...)
 	all = append(all, compareFingerprints(want, have)...)
-	all = append(all, diffByName("", want.Objects, have.Objects,
-		func(o snapshot.Object) string { return o.Kind + " " + o.Database + "." + o.Name },
+	all = append(all, diffByName(want.Objects, have.Objects,
+		func(o snapshot.Object) Difference {
+			return subject(o.Kind, o.Database+"."+o.Name, snapshot.TableID{Database: o.Database, Name: o.Name})
+		},
 		func(o snapshot.Object) []string {
 			return []string{createAsOnMaster(o), o.SQLMode, o.Charset, o.Collation, o.DatabaseCollation, o.TimeZone}
 		})...)
 	isOwn := func(a snapshot.Account) bool { return slices.Contains(own, a.User+"@"+a.Host) }
-	all = append(all, diffByName("account", slices.DeleteFunc(slices.Clone(want.Accounts), isOwn),
+	all = append(all, diffByName(slices.DeleteFunc(slices.Clone(want.Accounts), isOwn),
 		slices.DeleteFunc(slices.Clone(have.Accounts), isOwn),
-		func(a snapshot.Account) string { return a.User + "@" + a.Host },
+		func(a snapshot.Account) Difference {
+			return subject(kindAccount, a.User+"@"+a.Host, snapshot.TableID{Name: a.User})
+		},
 		func(a snapshot.Account) []string {
 			grants := slices.Sorted(slices.Values(a.Grants))
 			return append([]string{hashCreateUser(a.Create), a.DefaultRole}, grants...)
@@ -107,34 +123,38 @@ func hashCreateUser(secret string) string {
 	return "CREATE USER with the fingerprint " + hex.EncodeToString(sum[:6])
 }
 
-// diffByName returns a Difference for each object that is missing, extra or changed in have, compared with want. It pairs objects by name.
-// parts returns the attributes to compare. kind, such as "table", precedes the name in each Difference.
-func diffByName[T any](kind string, want, have []T, name func(T) string, parts func(T) []string) []Difference {
-	if kind != "" {
-		kind += " "
-	}
+// subject returns a Difference that only names its object.
+func subject(kind, name string, id snapshot.TableID) Difference {
+	return Difference{Of: kind + " " + name, kind: kind, id: id}
+}
+
+// diffByName returns a Difference for each object that is missing, extra or changed in have, compared with want. It pairs objects by
+// their subject. parts returns the attributes to compare.
+func diffByName[T any](want, have []T, subjectOf func(T) Difference, parts func(T) []string) []Difference {
 	index := func(all []T) map[string]T {
 		byName := make(map[string]T, len(all))
 		for _, one := range all {
-			byName[name(one)] = one
+			byName[subjectOf(one).Of] = one
 		}
 		return byName
 	}
 	wanted, had := index(want), index(have)
 	var all []Difference
+	add := func(object T, text string, extra bool) {
+		d := subjectOf(object)
+		d.Text, d.Extra = text, extra
+		all = append(all, d)
+	}
 	for _, n := range slices.Sorted(maps.Keys(wanted)) {
-		other, there := had[n]
-		if !there {
-			all = append(all, Difference{Of: kind + n, Text: "is missing"})
-			continue
-		}
-		if a, b := parts(wanted[n]), parts(other); !slices.Equal(a, b) {
-			all = append(all, Difference{Of: kind + n, Text: "differs: " + firstDifference(a, b)})
+		if other, there := had[n]; !there {
+			add(wanted[n], "is missing", false)
+		} else if a, b := parts(wanted[n]), parts(other); !slices.Equal(a, b) {
+			add(other, "differs: "+firstDifference(a, b), false)
 		}
 	}
 	for _, n := range slices.Sorted(maps.Keys(had)) {
 		if _, known := wanted[n]; !known {
-			all = append(all, Difference{Of: kind + n, Text: "is not in the snapshot", Extra: true})
+			add(had[n], "is not in the snapshot", true)
 		}
 	}
 	return all

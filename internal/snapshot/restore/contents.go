@@ -4,12 +4,15 @@ import (
 	"context"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Contents is a snapshot for a reader that is not a server, such as an export.
 type Contents struct {
 	Job    Job
 	choice Choice
+	part   Selection
 	stored metadata
 	tables map[snapshot.TableID]snapshot.Table
 }
@@ -27,6 +30,7 @@ type DeltaRows struct{ Deletes, Upserts Rows }
 // Contents reads the definitions of the chosen snapshot, and where its rows are.
 func (c Choice) Contents(ctx context.Context) (Contents, error) {
 	stored, err := readMetadata(ctx, c.From.Store, c.codec, c.Manifest)
+	stored.job.Schema.Settings = c.settings(stored.job.Schema.Settings)
 	tables := map[snapshot.TableID]snapshot.Table{}
 	for _, t := range stored.job.Schema.Tables {
 		tables[t.ID()] = t
@@ -57,4 +61,30 @@ func (c Contents) Rows(ctx context.Context, id snapshot.TableID) TableRows {
 		rows.Deltas = append(rows.Deltas, DeltaRows{Deletes: side(d.Deletes), Upserts: side(d.Upserts)})
 	}
 	return rows
+}
+
+// Compare compares the contents with the newer snapshot that the binary log passes, if there is one. It returns a DiffersError,
+// or notes if the older snapshot was asked for by its name.
+func (c Contents) Compare(ctx context.Context, defines Defines) ([]snapshot.Note, error) {
+	var result Result
+	err := c.choice.compareStored(ctx, defines, Options{part: c.part}, &result)
+	return result.Report.Notes, err
+}
+
+// PlayLog passes the events of the chosen binary log to yield. It fails unless they end at the point that was asked for.
+func (c Choice) PlayLog(ctx context.Context, yield func(binlog.Event) error) error {
+	delivered, open := c.Manifest.GTIDs, topology.GTIDSet{}
+	err := c.History.Play(ctx, c.Manifest.GTIDs, func(e binlog.Event) error {
+		if e.Begins {
+			open = e.GTID
+		}
+		if e.Ends {
+			delivered = delivered.Union(open)
+		}
+		return yield(e)
+	})
+	if err != nil {
+		return err
+	}
+	return c.checkPoint(delivered)
 }

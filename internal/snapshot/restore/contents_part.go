@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +13,11 @@ import (
 // fails if the snapshot lacks one.
 func (c Contents) Part(tables []snapshot.TableID, databases []string) (Contents, error) {
 	part := Selection{Tables: tables, Databases: databases}.Folded(c.Job.Schema.Settings)
+	if h := c.choice.History; h != nil && !h.GTIDs.Empty() {
+		return c, fmt.Errorf("snapshot %s is damaged, and a part is exported without the binary log: export everything, or the older "+
+			"state with --snapshot %s", c.choice.around, c.choice.Manifest.ID)
+	}
+	c.part = part
 	if err := part.reduce(&c.Job); err != nil {
 		return c, err
 	}

@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Scratch is a factory of temporary, empty MySQL servers for drills (test restores).
@@ -56,8 +56,11 @@ type DrillRequest struct {
 	Workers  int
 	Progress func(Progress) // may be nil
 
-	storeName string
-	refusal   error // why a restore would be refused
+	chosen Choice          // what Run has chosen; zero otherwise
+	notes  []snapshot.Note // of the choice
+	// fallBack is asked when a physical base differs from a newer snapshot. If it returns true, the drill ends without a report.
+	fallBack func() bool
+	refusal  error // why a restore would be refused
 }
 
 // Drills runs drills on the backups of a repository.
@@ -73,16 +76,27 @@ type Drills struct {
 func (d Drills) Run(ctx context.Context, name string) (snapshot.DrillReport, error) {
 	c, err := PlanNew(ctx, d.Repository, Wanted{Snapshot: name, SnapshotOnly: name != "", IncludeDiverged: name != "", LeasePurpose: "drill"},
 		Faster, d.machine())
-	defer c.Release()
+	defer func() { c.Release() }()
 	if c.Manifest.ID == "" || ctx.Err() != nil {
 		return snapshot.DrillReport{}, cmp.Or(err, context.Cause(ctx))
 	}
-	req := DrillRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Scratch: d.Scratch, Workers: d.Workers,
-		Progress: d.Progress, storeName: c.From.Name, refusal: err}
-	if err == nil {
-		req.History = c.History
+	var notes []snapshot.Note
+	for {
+		if around := c.Around(); around != "" {
+			notes = append(notes, snapshot.Note{Text: around})
+		}
+		req := DrillRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Scratch: d.Scratch, Workers: d.Workers,
+			Progress: d.Progress, chosen: c.Choice, notes: notes, fallBack: func() bool { return c.FallBack(ctx) }, refusal: err}
+		if err == nil {
+			req.History = c.History
+		}
+		report, err := Drill(ctx, req)
+		differs, is := errors.AsType[*DiffersError](err)
+		if !is {
+			return report, err
+		}
+		notes = []snapshot.Note{{Text: "the physical base was not used: " + differs.Error()}}
 	}
-	return Drill(ctx, req)
 }
 
 // Drill restores a snapshot into a temporary server, checks its rows, definitions, accounts and GTIDs, replays the binary
@@ -91,7 +105,7 @@ func (d Drills) Run(ctx context.Context, name string) (snapshot.DrillReport, err
 func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) {
 	d := &drill{DrillRequest: req, report: snapshot.DrillReport{
 		Product: req.Manifest.Product, Snapshot: req.Manifest.ID, Started: time.Now(), GTIDs: req.Manifest.GTIDs,
-		RPOSeconds: time.Since(req.Manifest.Point).Seconds(), Store: req.storeName,
+		RPOSeconds: time.Since(req.Manifest.Point).Seconds(), Store: req.chosen.From.Name, Notes: req.notes,
 	}}
 	if req.refusal != nil {
 		d.fail("a restore is refused: %s", req.refusal)
@@ -99,6 +113,9 @@ func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) 
 	}
 	err := sparingDisk(ctx, req.Scratch, req.leastDisk(), d.run)
 	d.report.Finished = time.Now()
+	if _, differs := errors.AsType[*DiffersError](err); differs && len(d.report.Failed) == 0 && req.fallBack != nil && req.fallBack() {
+		return d.report, err
+	}
 	if err != nil {
 		if ctx.Err() != nil {
 			return d.report, context.Cause(ctx)
@@ -127,13 +144,10 @@ func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) 
 type drill struct {
 	DrillRequest
 	report snapshot.DrillReport
-	mu     sync.Mutex // guards report.Failed while tables are read
 }
 
 // fail adds a failed check to the report.
 func (d *drill) fail(format string, args ...any) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.report.Failed = append(d.report.Failed, fmt.Sprintf(format, args...))
 }
 
@@ -151,6 +165,7 @@ func (d *drill) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	p.job.Schema.Settings = d.choice().settings(p.job.Schema.Settings)
 	began := time.Now()
 	var server DrillServer
 	if err := d.timed("start", func() (err error) {
@@ -175,7 +190,7 @@ func (d *drill) run(ctx context.Context) (err error) {
 		return fmt.Errorf("read the restored server: %w", err)
 	}
 	if d.History != nil {
-		if err := d.replay(ctx, server, p.job.Schema); err != nil {
+		if err := d.replay(ctx, server); err != nil {
 			d.report.LogFailed = true
 			return fmt.Errorf("replay the binary log: %w", err)
 		}
@@ -202,9 +217,8 @@ func (d *drill) restore(ctx context.Context, server DrillServer) error {
 	if err != nil {
 		return err
 	}
-	report, err := LoadSnapshot(ctx, LoadRequest{
-		Store: d.Store, Codec: d.Codec, Manifest: d.Manifest, Target: target, Workers: d.Workers, Progress: d.Progress,
-	})
+	o := Options{Workers: d.Workers, Progress: d.Progress}
+	report, err := LoadSnapshot(ctx, d.choice().loadRequest(target, o, o.reduce))
 	err = errors.Join(err, target.Close())
 	d.report.Phases = append(d.report.Phases, report.Phases...)
 	d.report.Tables, d.report.Rows, d.report.Bytes = report.Tables, report.Rows, report.Bytes
@@ -226,31 +240,47 @@ func (d *drill) restore(ctx context.Context, server DrillServer) error {
 	return nil
 }
 
-// replay replays the stored binary log, and compares the server's GTIDs with those of the snapshot and the log. No checksum
-// of the rows at that moment exists, but the applier stops at a row that it does not find.
-func (d *drill) replay(ctx context.Context, server DrillServer, schema snapshot.Schema) error {
-	began := time.Now()
-	if err := d.timed(PhaseReplay, func() error {
-		notes, err := server.Player().Play(ctx, replayOf(d.Manifest, schema, d.History, d.Progress))
-		d.report.Notes = append(d.report.Notes, notes...)
-		return err
-	}); err != nil {
+// choice returns what the drill restores.
+func (d *drill) choice() Choice {
+	c := d.chosen
+	c.From.Store, c.codec, c.Manifest, c.History = d.Store, d.Codec, d.Manifest, d.History
+	return c
+}
+
+// drilled is the server of a drill as the checks of a replay read it.
+type drilled struct{ DrillServer }
+
+// Read implements Readable.
+func (s drilled) Read(ctx context.Context, workers int) (snapshot.Point, error) {
+	source, err := s.Source()
+	if err != nil {
+		return nil, err
+	}
+	return source.Open(ctx, workers)
+}
+
+func (s drilled) executed(ctx context.Context) (topology.GTIDSet, error) {
+	point, err := s.Read(ctx, 1)
+	if err != nil {
+		return topology.GTIDSet{}, err
+	}
+	defer point.Close()
+	return point.About().GTIDs, nil
+}
+
+// replay replays the stored binary log with the checks of a restore. No checksum of the rows at its end exists, but the applier
+// stops at a row that it does not find.
+func (d *drill) replay(ctx context.Context, server DrillServer) error {
+	began, result := time.Now(), Result{Report: Report{Notes: d.report.Notes}}
+	err := d.timed(PhaseReplay, func() error {
+		return d.choice().playChecked(ctx, replaying{server.Player(), drilled{server}, drilled{server}.executed},
+			Options{Workers: d.Workers, Progress: d.Progress}, &result)
+	})
+	if d.report.Notes = result.Report.Notes; err != nil {
 		return err
 	}
 	d.report.RTOSeconds += time.Since(began).Seconds()
 	d.report.Replayed, d.report.ReplayedUntil = d.History.GTIDs.Count(), d.History.Last
-	source, err := server.Source()
-	if err != nil {
-		return err
-	}
-	point, err := source.Open(ctx, 1)
-	if err != nil {
-		return err
-	}
-	defer point.Close()
-	if executed, want := point.About().GTIDs, d.Manifest.GTIDs.Union(d.History.GTIDs); !executed.Equal(want) {
-		d.fail("after the replay the executed transactions are %s, should be %s", executed, want)
-	}
 	return nil
 }
 
@@ -261,12 +291,8 @@ func (d *drill) alreadyNoted(difference Difference) bool {
 
 // verify compares the restored server's GTIDs, schema and rows with the snapshot. Differences go into the report, not the error.
 func (d *drill) verify(ctx context.Context, server DrillServer, p metadata) error {
-	source, err := server.Source()
-	if err != nil {
-		return err
-	}
 	workers := max(1, d.Workers)
-	point, err := source.Open(ctx, workers)
+	point, err := drilled{server}.Read(ctx, workers)
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func TestADrillFailsWhenARestoreWould(t *testing.T) {
 		"a gap": {spoil: func(t *testing.T, s shelf) { require.NoError(t, s.Places[1].Store.Delete(t.Context(), segment)) },
 			fails: "a restore is refused"},
 		"the replay stops":       {player: fakePlayer{err: errors.New("error 1032")}, fails: "replay the binary log: error 1032"},
-		"the replay falls short": {player: fakePlayer{loses: topology.GTIDSpan(master, 40, 40)}, fails: "after the replay"},
+		"the replay falls short": {player: fakePlayer{loses: topology.GTIDSpan(master, 40, 40)}, fails: "it lacks " + master + ":40"},
 		"the other store is whole": {notes: segment, spoil: func(t *testing.T, s shelf) {
 			s.ship(t, s.Places[0].Store, 31, 40)
 			truncate(t, s.Places[0].Store)
@@ -86,7 +86,7 @@ func TestAManifestWithDamagedTablesGivesWayToTheOneBefore(t *testing.T) {
 	repository := &snapshot.Repository{Product: product, Codec: codec, Places: []snapshot.NamedStore{{Name: "only", Store: store}},
 		Warn: func(err error) { told[err.Error()] = true }}
 	choice, err := Choose(t.Context(), repository, Wanted{SnapshotOnly: true})
-	require.NoError(t, err)
+	require.ErrorIs(t, err, ErrUnreadable, "nothing says what the newest one held")
 	assert.Equal(t, first.ID, choice.Manifest.ID)
 	assert.NotEmpty(t, choice.Manifest.Tables)
 	assert.Len(t, told, 2)

@@ -23,6 +23,9 @@ type LoadRequest struct {
 	Reduce func(*Job) error
 	// Progress is called often and must not block. It may be nil.
 	Progress func(Progress)
+
+	// readBack reads the target, to check what an earlier attempt loaded. Its Point is nil if a replay has changed the rows since.
+	readBack func(ctx context.Context, workers int) (snapshot.Point, error)
 }
 
 // Progress says how far a running restore has got.
@@ -47,6 +50,20 @@ type Report struct {
 	Bytes  int64            `json:"bytes"` // uncompressed, without what an earlier attempt loaded
 	Phases []snapshot.Phase `json:"phases"`
 	Notes  []snapshot.Note  `json:"notes,omitempty"`
+}
+
+// addNotes adds those of the notes that the report lacks.
+func (r *Report) addNotes(notes []snapshot.Note) {
+	for _, n := range notes {
+		if !slices.Contains(r.Notes, n) {
+			r.Notes = append(r.Notes, n)
+		}
+	}
+}
+
+// Differs reports whether a note says that something is not as in the backup, although the server could have held it.
+func (r Report) Differs() bool {
+	return slices.ContainsFunc(r.Notes, func(n snapshot.Note) bool { return n.Differs })
 }
 
 // LoadSnapshot loads a snapshot into a server: tables first, then each table's rows and indexes, then all other objects. It
@@ -127,6 +144,9 @@ func (r *loader) run(ctx context.Context) error {
 		return err
 	}
 	r.report.Bytes = r.progress.Bytes - before
+	if err := r.checkResumed(ctx, metadata.summaries); err != nil {
+		return err
+	}
 	r.endPhase("load")
 	r.progress.Phase = "finish"
 	r.Progress(r.progress)
@@ -137,6 +157,33 @@ func (r *loader) run(ctx context.Context) error {
 	}
 	r.endPhase("finish")
 	return nil
+}
+
+// ErrResumed means that rows which an earlier attempt loaded are no longer as in the snapshot.
+var ErrResumed = errors.New("the rows of an earlier attempt were changed or lost")
+
+// checkResumed reads back the tables that an earlier attempt began. A crash or a client may have changed them since.
+func (r *loader) checkResumed(ctx context.Context, want map[snapshot.TableID]snapshot.TableSummary) error {
+	var tables []snapshot.Table
+	for _, w := range r.tables {
+		if w.resumed && !inMemory(w.table) {
+			tables = append(tables, w.table)
+		}
+	}
+	if len(tables) == 0 || r.readBack == nil {
+		return nil
+	}
+	workers := max(1, r.Workers)
+	point, err := r.readBack(ctx, workers)
+	if err != nil || point == nil {
+		return err
+	}
+	defer point.Close()
+	other, err := rehash(ctx, point, workers, tables, want)
+	if len(other) > 0 {
+		return fmt.Errorf("%w: %s", ErrResumed, other[0])
+	}
+	return err
 }
 
 // endPhase records how long the named phase took, and starts the clock for the next one.
@@ -169,12 +216,9 @@ func readMetadata(ctx context.Context, store object.Store, codec *snapshot.Codec
 	if err != nil {
 		return metadata{}, err
 	}
-	p.data, p.summaries = map[snapshot.TableID]snapshot.TableData{}, map[snapshot.TableID]snapshot.TableSummary{}
+	p.data, p.summaries = map[snapshot.TableID]snapshot.TableData{}, summariesOf(m)
 	for _, d := range catalog.Tables {
 		p.data[d.TableID] = d
-	}
-	for _, s := range m.Tables {
-		p.summaries[s.TableID] = s
 	}
 	for _, t := range p.job.Schema.Tables {
 		if _, there := p.data[t.ID()]; !there {
@@ -270,7 +314,9 @@ func (r *loader) runTask(ctx context.Context, t task) error {
 			if err != nil {
 				return err
 			}
-			if rows != t.summary.Rows {
+			if rows != t.summary.Rows && t.resumed {
+				return fmt.Errorf("%w: it has %d rows, should have %d", ErrResumed, rows, t.summary.Rows)
+			} else if rows != t.summary.Rows {
 				return fmt.Errorf("it has %d rows after the restore, and the snapshot recorded %d", rows, t.summary.Rows)
 			}
 		}

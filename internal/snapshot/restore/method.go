@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -35,15 +36,15 @@ type Plan struct {
 	Choice
 	// Why says for which reason this kind of snapshot was chosen. It is empty if there is no physical base.
 	Why string
-	// instead is a logical snapshot that reaches as far, for when the physical base turns out to be unusable. It may be nil.
-	instead *Choice
+	// instead is the logical snapshot, for when the physical base turns out to be unusable. It may be nil.
+	instead *way
 }
 
 // Release ends the leases of both choices.
 func (p Plan) Release() {
 	p.Choice.Release()
 	if p.instead != nil {
-		p.instead.Release()
+		p.instead.choice.Release()
 	}
 }
 
@@ -57,14 +58,19 @@ func (p Plan) Method() Method {
 
 // FallBack changes a plan whose physical base is unusable to the logical snapshot. It returns false if there is none that restores
 // as much, or if the base was asked for.
-func (p *Plan) FallBack() bool {
+func (p *Plan) FallBack(ctx context.Context) bool {
 	if p.instead == nil {
 		return false
 	}
+	if p.instead.follow(ctx); p.instead.err != nil || !p.instead.choice.Reaches().Contains(p.Reaches()) {
+		return false
+	}
 	p.Choice.Release()
-	*p = Plan{Choice: *p.instead, Why: "the physical base is unusable"}
+	*p = Plan{Choice: p.instead.choice, Why: "the physical base is unusable"}
 	return true
 }
+
+const asked = "it was asked for"
 
 // ErrMethod means that the kind of snapshot that was asked for cannot be restored.
 var ErrMethod = errors.New("it cannot be restored this way")
@@ -84,6 +90,11 @@ func PlanNew(ctx context.Context, repository *snapshot.Repository, w Wanted, met
 		p.Choice, err = Choose(ctx, repository, w)
 		return p, err
 	}
+	if method == Logical && w.Snapshot == "" && unfinished == "" {
+		p.Choice, err = Choose(ctx, repository, w)
+		p.Why = asked
+		return p, err
+	}
 	version, err := on.Version(ctx)
 	if err != nil {
 		return p, err
@@ -95,28 +106,79 @@ func PlanNew(ctx context.Context, repository *snapshot.Repository, w Wanted, met
 		}
 		return p, err
 	}
-	logical, logicalErr := Choose(ctx, repository, w)
-	w.Fits = func(m snapshot.Manifest) bool {
-		return m.Physical && topology.SeriesOf(m.Version) == topology.SeriesOf(version)
+	logical := pickWay(ctx, repository, w)
+	w.Fits = func(m snapshot.Manifest) bool { return m.Physical && sameSeries(m.Version, version) }
+	base := pickWay(ctx, repository, w)
+	if errors.Is(base.err, snapshot.ErrNoSnapshot) {
+		base.err = fmt.Errorf("there is none of MySQL %s, which the mysqld here needs, before the wanted point", topology.SeriesOf(version))
 	}
-	base, baseErr := Choose(ctx, repository, w)
-	if errors.Is(baseErr, snapshot.ErrNoSnapshot) {
-		baseErr = fmt.Errorf("there is none of MySQL %s, which the mysqld here needs, before the wanted point", topology.SeriesOf(version))
-	}
-	l, b := logical.option(logicalErr, on.Processors), base.option(baseErr, on.Processors)
-	b.drifted = slices.ContainsFunc(held, func(h snapshot.StoredSnapshot) bool {
-		return len(h.Drifted) > 0 && h.Point.After(b.point) && !h.Point.After(l.point)
-	})
-	chosen, why, err := weigh(method, l, b)
+	chosen, why, err := weighWays(ctx, method, logical, base, on.Processors)
 	switch {
 	case chosen == Logical:
-		base.Release()
-		return Plan{Choice: logical, Why: why}, err
-	case method == Faster && l.err == nil && l.reaches.Contains(b.reaches):
-		return Plan{Choice: base, Why: why, instead: &logical}, err
+		base.choice.Release()
+		return Plan{Choice: logical.choice, Why: why}, err
+	case method == Faster && logical.err == nil:
+		return Plan{Choice: base.choice, Why: why, instead: logical}, err
 	}
-	logical.Release()
-	return Plan{Choice: base, Why: why}, err
+	logical.choice.Release()
+	return Plan{Choice: base.choice, Why: why}, err
+}
+
+// way is a snapshot that a new server may be made from. Its binary log is read only when it is needed.
+type way struct {
+	choosing *choosing
+	choice   Choice
+	err      error
+	followed bool
+}
+
+func pickWay(ctx context.Context, repository *snapshot.Repository, wanted Wanted) *way {
+	w := &way{choosing: &choosing{Wanted: wanted, repository: repository}}
+	w.choice, w.err = w.choosing.pick(ctx)
+	return w
+}
+
+func (w *way) follow(ctx context.Context) {
+	if w.err == nil && !w.followed {
+		w.err, w.followed = w.choosing.follow(ctx, &w.choice), true
+	}
+}
+
+// weighWays reads the binary log after the newer snapshot, which both ways need. It reads the log before that only if the older
+// snapshot would win by what the manifests and the store's listing say.
+func weighWays(ctx context.Context, method Method, logical, base *way, processors int) (chosen Method, why string, err error) {
+	older, newer, olderMethod := base, logical, Physical
+	if logical.err != nil || base.err == nil && base.choice.Manifest.Point.After(logical.choice.Manifest.Point) {
+		older, newer, olderMethod = logical, base, Logical
+	}
+	newer.follow(ctx)
+	option := func(w *way) option {
+		if w.followed || w.err != nil || newer.err != nil {
+			return w.choice.option(w.err, processors)
+		}
+		return w.choice.presuming(ctx, newer.choice).option(nil, processors)
+	}
+	for {
+		l, b := option(logical), option(base)
+		b.drifted = slices.ContainsFunc(logical.choosing.held, func(h snapshot.StoredSnapshot) bool {
+			return len(h.Drifted) > 0 && h.Point.After(b.point) && logical.choosing.precedes(h.Manifest)
+		})
+		if chosen, why, err = weigh(method, l, b); err != nil || chosen != olderMethod || older.followed {
+			return chosen, why, err
+		}
+		older.follow(ctx)
+	}
+}
+
+// presuming returns the choice with the least binary log that would take it as far as a newer one. It serves only an estimate.
+func (c Choice) presuming(ctx context.Context, newer Choice) Choice {
+	c.History = &binlog.History{GTIDs: newer.Reaches().Minus(c.Manifest.GTIDs)}
+	// A store that cannot be listed is reported by the restore.
+	c.History.Bytes, _ = binlog.StoredBetween(ctx, c.From.Store, c.Manifest.Product, c.Manifest.Point, newer.Manifest.Point)
+	if newer.History != nil {
+		c.History.Bytes += newer.History.Bytes
+	}
+	return c
 }
 
 // checkNamed says whether a snapshot that was named, or begun, can be restored by that method with a mysqld of that version.
@@ -140,16 +202,16 @@ type option struct {
 	takes   time.Duration
 	// drifted says that a later snapshot found rows that were changed past the binary log.
 	drifted bool
+	// outdated says that a later snapshot has other definitions.
+	outdated bool
 }
 
 func (c Choice) option(err error, processors int) option {
-	o := option{err: err, point: c.Manifest.Point, reaches: c.Manifest.GTIDs}
+	o := option{err: err, point: c.Manifest.Point, reaches: c.Reaches()}
 	if err != nil {
 		return o
 	}
-	if c.History != nil {
-		o.reaches = o.reaches.Union(c.History.GTIDs)
-	}
+	o.outdated = c.newer != nil && len(c.newer.redefined) > 0
 	load, replay := c.estimate(processors)
 	o.takes = load + replay
 	return o
@@ -166,10 +228,7 @@ func weigh(method Method, logical, base option) (chosen Method, why string, err 
 	case base.drifted:
 		base.err = errors.New("a later snapshot found rows that were changed past the binary log")
 	}
-	const asked = "it was asked for"
 	switch {
-	case method == Logical:
-		return Logical, asked, logical.err
 	case method == Physical && base.err != nil:
 		return Physical, "", fmt.Errorf("no physical base fits: %v: %w", base.err, ErrMethod)
 	case method == Physical:
@@ -180,6 +239,8 @@ func weigh(method Method, logical, base option) (chosen Method, why string, err 
 		return Physical, "no logical snapshot fits: " + logical.err.Error(), nil
 	case !logical.reaches.Contains(base.reaches):
 		return Physical, "it holds transactions that the logical snapshot and the binary log lack", nil
+	case logical.outdated:
+		return Physical, "it has newer definitions than the logical snapshot", nil
 	case base.takes < logical.takes:
 		return Physical, fmt.Sprintf("it takes about %s, and the logical snapshot about %s", rough(base.takes), rough(logical.takes)), nil
 	}

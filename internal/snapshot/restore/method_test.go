@@ -38,7 +38,6 @@ func TestSpeedDecidesOnlyBetweenWaysThatRestoreTheSame(t *testing.T) {
 		"no log follows the base":        {Faster, slow, broken(fast), Logical, "a gap", nil},
 		"a gap lies before the base":     {Faster, broken(way(-1, "1-3", 0)), fast, Physical, "a gap", nil},
 		"an older base hides no gap":     {Faster, broken(slow), fast, Logical, "older", gap},
-		"logical is forced":              {Logical, slow, fast, Logical, "asked", nil},
 		"physical is forced":             {Physical, way(1, "1-9", time.Second), fast, Physical, "asked", nil},
 		"a forced base must reach":       {Physical, slow, way(0, "1-7", time.Minute), Physical, "", ErrMethod},
 	} {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -27,8 +26,6 @@ type Workshop interface {
 // TemporaryServer is a server that is restored into, read, and removed by Close.
 type TemporaryServer interface {
 	Server
-	// Read fixes the point at which the server is read.
-	Read(ctx context.Context, workers int) (snapshot.Point, error)
 	Close() error
 }
 
@@ -82,11 +79,15 @@ func (c Choice) RestorePart(ctx context.Context, part Selection, target Target, 
 	}
 	if c.History == nil || c.History.GTIDs.Empty() {
 		result.GTIDs = c.Manifest.GTIDs.String()
-		result.Report, err = c.load(ctx, target, o, reduce)
+		if err = c.compareStored(ctx, nil, Options{Without: o.Without, part: part}, &result); err == nil {
+			compared := result.Report.Notes
+			result.Report, err = LoadSnapshot(ctx, c.loadRequest(target, o, reduce))
+			result.Report.addNotes(compared)
+		}
 	} else {
 		result, err = c.replayAndCopy(ctx, part, target, w, o, reduce)
 	}
-	if err == nil && slices.ContainsFunc(result.Report.Notes, func(n snapshot.Note) bool { return n.Differs }) {
+	if err == nil && result.Report.Differs() {
 		err = ErrIncomplete
 	}
 	return result, err
@@ -95,18 +96,12 @@ func (c Choice) RestorePart(ctx context.Context, part Selection, target Target, 
 // RestoreAccounts restores the snapshot's accounts and settings alone into an empty server, which a part then goes into. The
 // server gets none of the snapshot's GTIDs, so that no chain takes it for a whole copy.
 func (c Choice) RestoreAccounts(ctx context.Context, target Target, o Options) error {
-	_, err := c.load(ctx, target, Options{}, func(job *Job) error {
+	_, err := LoadSnapshot(ctx, c.loadRequest(target, Options{}, func(job *Job) error {
 		job.GTIDs, job.Schema.Databases, job.Schema.Tables, job.Schema.Objects = topology.GTIDSet{}, nil, nil, nil
 		o.Without.reduce(job)
 		return nil
-	})
+	}))
 	return err
-}
-
-// load loads what reduce leaves of the chosen snapshot.
-func (c Choice) load(ctx context.Context, target Target, o Options, reduce func(*Job) error) (Report, error) {
-	return LoadSnapshot(ctx, LoadRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Target: target, Workers: o.Workers,
-		Reduce: reduce, Progress: o.Progress})
 }
 
 // replayAndCopy brings a temporary server to the wanted point, and copies the part from it.
@@ -123,7 +118,7 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 		return result, err
 	}
 	job := Job{ID: c.Manifest.ID, Version: c.Manifest.Version, At: c.History.Last, Schema: schema}
-	temporary := Options{Workers: o.Workers, Progress: o.Progress}
+	temporary := Options{Workers: o.Workers, Progress: o.Progress, part: part}
 	if !redefined { // the snapshot's definitions still hold, and only the rows of the needed tables count
 		if err := reduce(&job); err != nil {
 			return result, err
@@ -159,7 +154,7 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 	} else { // for the counters
 		job.Schema.Tables = slices.DeleteFunc(now.Tables, func(t snapshot.Table) bool { return !part.Has(t.ID()) })
 	}
-	result.Report.Notes = slices.DeleteFunc(result.Report.Notes, func(n snapshot.Note) bool { return !concerns(n, part) })
+	result.Report.Notes = slices.DeleteFunc(result.Report.Notes, func(n snapshot.Note) bool { return n.Of != newerNote && !concerns(n, part) })
 	return result, copyPart(ctx, job, point, target, o, &result.Report)
 }
 
@@ -264,14 +259,16 @@ func copyTable(ctx context.Context, t snapshot.Table, point snapshot.Point, targ
 	if err != nil {
 		return 0, 0, err
 	}
-	var rows, bytes atomic.Int64
+	sent := make([]snapshot.TableSummary, len(ranges))
 	group, reading := errgroup.WithContext(ctx)
 	for worker, r := range ranges {
 		group.Go(func() error {
 			return target.Load(reading, t, fmt.Sprintf("range %d", worker), func(yield func(row []byte) error) error {
+				s := &sent[worker]
+				*s = snapshot.TableSummary{} // a target may ask for the rows again
 				return point.Read(reading, worker, t, r, func(row []byte) error {
-					rows.Add(1)
-					bytes.Add(int64(len(row)))
+					s.Rows, s.Bytes = s.Rows+1, s.Bytes+int64(len(row))
+					s.Sum.Add(row)
 					return yield(row)
 				})
 			})
@@ -280,5 +277,31 @@ func copyTable(ctx context.Context, t snapshot.Table, point snapshot.Point, targ
 	if err := group.Wait(); err != nil {
 		return 0, 0, err
 	}
-	return rows.Load(), bytes.Load(), errors.Join(point.Done(ctx, t), target.Index(ctx, t))
+	var all snapshot.TableSummary
+	for _, s := range sent {
+		all.Rows, all.Bytes = all.Rows+s.Rows, all.Bytes+s.Bytes
+		all.Sum.Join(s.Sum)
+	}
+	if len(ranges) > 0 { // else its rows are another table's
+		if err := checkCopy(ctx, t, point, target, all, len(ranges) > 1); err != nil {
+			return 0, 0, err
+		}
+	}
+	return all.Rows, all.Bytes, errors.Join(point.Done(ctx, t), target.Index(ctx, t))
+}
+
+// checkCopy compares the rows that were sent with the count at the target and, if they were read in ranges, with the whole table.
+func checkCopy(ctx context.Context, t snapshot.Table, point snapshot.Point, target Target, sent snapshot.TableSummary, ranged bool) error {
+	if ranged {
+		if whole, err := sumOfTable(ctx, point, 0, t); err != nil {
+			return err
+		} else if whole.Rows != sent.Rows || whole.Sum != sent.Sum {
+			return fmt.Errorf("%d rows with the sum %s were copied, and it has %d with %s", sent.Rows, sent.Sum, whole.Rows, whole.Sum)
+		}
+	}
+	rows, err := target.Count(ctx, t.ID())
+	if err == nil && rows != sent.Rows {
+		err = fmt.Errorf("%d rows were copied, and the server has %d", sent.Rows, rows)
+	}
+	return err
 }

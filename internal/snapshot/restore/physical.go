@@ -26,21 +26,17 @@ func (o Options) Tell(phase string) {
 }
 
 // AfterUnpack finishes the restore of a physical base on the server that runs on its files: it replays the binary log.
-func (c Choice) AfterUnpack(ctx context.Context, server Server, o Options, result *Result) error {
+func (c Choice) AfterUnpack(ctx context.Context, server Server, executed Executed, o Options, result *Result) error {
 	result.GTIDs = c.Manifest.GTIDs.String()
-	if c.History == nil {
-		notes, err := server.DisabledEvents(ctx)
-		result.Report.Notes = append(result.Report.Notes, notes...)
+	if c.History != nil {
+		if err := c.replay(ctx, server, executed, o, result); err != nil {
+			return &ReplayError{err}
+		}
+		return nil
+	}
+	notes, err := server.DisabledEvents(ctx)
+	if result.Report.Notes = append(result.Report.Notes, notes...); err != nil {
 		return err
 	}
-	if err := c.replay(ctx, server, unpacked{}, o, result); err != nil {
-		return &ReplayError{err}
-	}
-	return nil
+	return c.checkExecuted(ctx, executed, result)
 }
-
-// unpacked is the target of a physical base. Its server keeps no record of the restore, so there is nothing to forget.
-type unpacked struct{ Target }
-
-// Forget implements ResumableTarget.
-func (unpacked) Forget(context.Context) error { return nil }

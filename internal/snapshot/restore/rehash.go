@@ -1,84 +1,93 @@
 package restore
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// compareRows runs compareTableRows, in parallel, for each table that is both in the snapshot (p) and in the restored schema (have).
+// otherRows is a table of a server whose rows are not those of a snapshot.
+type otherRows struct {
+	table      snapshot.Table
+	have, want snapshot.TableSummary
+}
+
+func (o otherRows) String() string {
+	return fmt.Sprintf("table %s has %d rows with the sum %s, should have %d with %s", o.table.ID(), o.have.Rows, o.have.Sum, o.want.Rows,
+		o.want.Sum)
+}
+
+// rehash reads tables from a server in parallel, the largest first, and returns those that lack the wanted count and sum.
+func rehash(ctx context.Context, point snapshot.Point, workers int, tables []snapshot.Table,
+	want map[snapshot.TableID]snapshot.TableSummary) ([]otherRows, error) {
+	read := make([]otherRows, len(tables))
+	for i, t := range tables {
+		read[i] = otherRows{table: t, want: want[t.ID()]}
+	}
+	slices.SortStableFunc(read, func(a, b otherRows) int { return cmp.Compare(b.want.Bytes, a.want.Bytes) })
+	var next atomic.Int64
+	group, ctx := errgroup.WithContext(ctx)
+	for worker := range workers {
+		group.Go(func() (err error) {
+			for i := next.Add(1) - 1; i < int64(len(read)); i = next.Add(1) - 1 {
+				if read[i].have, err = sumOfTable(ctx, point, worker, read[i].table); err != nil {
+					return fmt.Errorf("table %s: %w", read[i].table.ID(), err)
+				}
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(read, func(o otherRows) bool { return o.have.Rows == o.want.Rows && o.have.Sum == o.want.Sum }), nil
+}
+
+// sumOfTable returns the count and sum of all rows of t, as sumOfRange does of some.
+func sumOfTable(ctx context.Context, point snapshot.Point, worker int, t snapshot.Table) (have snapshot.TableSummary, err error) {
+	ranges, err := point.Ranges(ctx, t, 1)
+	if err != nil || len(ranges) == 0 {
+		return have, err
+	}
+	have.Rows, have.Sum, err = sumOfRange(ctx, point, worker, t, ranges[0])
+	return have, err
+}
+
+func summariesOf(m snapshot.Manifest) map[snapshot.TableID]snapshot.TableSummary {
+	summaries := make(map[snapshot.TableID]snapshot.TableSummary, len(m.Tables))
+	for _, s := range m.Tables {
+		summaries[s.TableID] = s
+	}
+	return summaries
+}
+
+// inMemory reports whether a table loses its rows whenever its server stops.
+func inMemory(t snapshot.Table) bool { return strings.EqualFold(t.Engine, "MEMORY") }
+
+// compareRows compares the rows of each table that is both in the snapshot (p) and in the restored schema (have). A difference goes
+// into the report, not the error.
 func (d *drill) compareRows(ctx context.Context, point snapshot.Point, p metadata, have snapshot.Schema, workers int) error {
 	there := map[snapshot.TableID]bool{}
 	for _, t := range have.Tables {
 		there[t.ID()] = true
 	}
-	var tables []snapshot.Table // missing tables were reported already
-	for _, t := range p.job.Schema.Tables {
-		if there[t.ID()] {
-			tables = append(tables, t)
-		}
-	}
-	slices.SortStableFunc(tables, func(a, b snapshot.Table) int {
-		return int(p.summaries[b.ID()].Bytes>>10) - int(p.summaries[a.ID()].Bytes>>10)
-	})
-	var mu sync.Mutex
-	var failed error
-	var group sync.WaitGroup
-	for worker := range workers {
-		group.Go(func() {
-			for {
-				mu.Lock()
-				if len(tables) == 0 || failed != nil {
-					mu.Unlock()
-					return
-				}
-				t := tables[0]
-				tables = tables[1:]
-				mu.Unlock()
-				if err := d.compareTableRows(ctx, point, worker, t, p); err != nil {
-					mu.Lock()
-					failed = errors.Join(failed, fmt.Errorf("table %s: %w", t.ID(), err))
-					mu.Unlock()
-				}
-			}
-		})
-	}
-	group.Wait()
-	return failed
-}
-
-// compareTableRows checks t's row count and hash against the snapshot (p). A difference goes into the report, not the error.
-// point is a consistent view of the restored server, and worker selects which of its sessions reads the rows.
-func (d *drill) compareTableRows(ctx context.Context, point snapshot.Point, worker int, t snapshot.Table, p metadata) error {
-	ranges, err := point.Ranges(ctx, t, 1)
-	if err != nil {
-		return err
-	}
-	var rows int64
-	var sum snapshot.Sum
-	for _, r := range ranges {
-		n, s, err := sumOfRange(ctx, point, worker, t, r)
+	tables := slices.DeleteFunc(slices.Clone(p.job.Schema.Tables), func(t snapshot.Table) bool { return !there[t.ID()] }) // reported already
+	other, err := rehash(ctx, point, workers, tables, p.summaries)
+	for _, o := range other {
+		where, err := differingRanges(ctx, point, 0, o.table, p.data[o.table.ID()])
 		if err != nil {
-			return err
+			return fmt.Errorf("table %s: %w", o.table.ID(), err)
 		}
-		rows += n
-		sum.Join(s)
+		d.fail("%s%s", o, where)
 	}
-	want := p.summaries[t.ID()]
-	if rows == want.Rows && sum == want.Sum {
-		return nil
-	}
-	where, err := differingRanges(ctx, point, worker, t, p.data[t.ID()])
-	if err != nil {
-		return err
-	}
-	d.fail("table %s has %d rows with the sum %s, should have %d with %s%s", t.ID(), rows, sum, want.Rows, want.Sum, where)
-	return nil
+	return err
 }
 
 // sumOfRange returns the count and hash of t's rows in key range r, read from point (a server view). worker selects the session.

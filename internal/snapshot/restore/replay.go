@@ -13,15 +13,16 @@ func replayOf(m snapshot.Manifest, schema snapshot.Schema, h *binlog.History, pr
 	if progress == nil {
 		return r
 	}
+	total := h.GTIDs.Count() // also while only a part of it is played
 	var began time.Time
 	var before int64 // executed by an earlier attempt
 	r.Progress = func(now binlog.ReplayProgress) {
 		if began.IsZero() {
 			began, before = time.Now(), now.Done
 		}
-		p := Progress{Phase: PhaseReplay, Replayed: now.Done, Transactions: now.Total, Waiting: now.Waiting}
+		p := Progress{Phase: PhaseReplay, Replayed: now.Done, Transactions: total, Waiting: now.Waiting}
 		if now.Done > before {
-			p.Left = time.Duration(float64(time.Since(began)) * float64(now.Total-now.Done) / float64(now.Done-before))
+			p.Left = time.Duration(float64(time.Since(began)) * float64(total-now.Done) / float64(now.Done-before))
 		}
 		progress(p)
 	}

@@ -8,11 +8,13 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Server is a running MySQL server that a backup is restored into.
 type Server interface {
 	binlog.Player
+	Readable
 	// Lock keeps other restores out of the server until release is called.
 	Lock(ctx context.Context) (release func(), err error)
 	// CheckReplay refuses a server at which the replay is known to stop. It is called before anything is loaded.
@@ -26,6 +28,8 @@ type Server interface {
 // ResumableTarget is a Target that remembers an unfinished restore until Forget, so that an interrupted binary log replay can resume.
 type ResumableTarget interface {
 	Target
+	// Executed returns the server's gtid_executed.
+	Executed(ctx context.Context) (topology.GTIDSet, error)
 	// Forget marks the restore as finished. It cannot be resumed afterwards.
 	Forget(ctx context.Context) error
 }
@@ -40,6 +44,8 @@ type Options struct {
 
 	// rowsOf limits a temporary server to the rows of these tables. Empty means the whole server.
 	rowsOf []snapshot.TableID
+	// part limits the comparison with a newer snapshot. Empty means the whole server.
+	part Selection
 }
 
 // reduce takes out of a job what the options leave out.
@@ -87,49 +93,60 @@ func (c Choice) Restore(ctx context.Context, server Server, o Options) (result R
 		return result, err
 	}
 	defer func() { err = errors.Join(err, target.Close()) }()
-	result.Report, err = c.load(ctx, target, o, o.reduce)
-	if err != nil {
+	request := c.loadRequest(target, o, o.reduce)
+	request.readBack = func(ctx context.Context, workers int) (snapshot.Point, error) {
+		if executed, err := target.Executed(ctx); err != nil || executed.Contains(c.Manifest.GTIDs) && !executed.Equal(c.Manifest.GTIDs) {
+			return nil, err
+		}
+		return server.Read(ctx, workers)
+	}
+	if result.Report, err = LoadSnapshot(ctx, request); err != nil {
 		return result, err
 	}
 	result.GTIDs = c.Manifest.GTIDs.String()
 	if c.History == nil {
-		return result, nil
+		return result, c.checkExecuted(ctx, target.Executed, &result)
 	}
 	history := *c.History
 	history.Omit = o.omit()
 	c.History = &history
-	if err := c.replay(ctx, server, target, o, &result); err != nil {
+	if err = c.replay(ctx, server, target.Executed, o, &result); err == nil {
+		err = target.Forget(ctx)
+	}
+	if err != nil {
 		return result, &ReplayError{err}
 	}
 	return result, nil
 }
 
 // replay replays the chosen binary log into a server that holds the snapshot, and adds the outcome to result.
-func (c Choice) replay(ctx context.Context, server Server, target ResumableTarget, o Options, result *Result) error {
+func (c Choice) replay(ctx context.Context, server Server, executed Executed, o Options, result *Result) error {
 	began, h := time.Now(), c.History
-	schema, err := c.Schema(ctx)
-	if err != nil {
+	if err := c.playChecked(ctx, replaying{server, server, executed}, o, result); err != nil {
 		return err
 	}
-	notes, err := server.Play(ctx, replayOf(c.Manifest, schema, h, o.Progress))
-	if result.Report.Notes = append(result.Report.Notes, notes...); err != nil {
-		return err
-	}
-	notes, err = server.DisabledEvents(ctx)
+	notes, err := server.DisabledEvents(ctx)
 	if err != nil {
 		return err
 	}
 	result.Report.Notes = append(result.Report.Notes, notes...)
-	if err := target.Forget(ctx); err != nil {
-		return err
-	}
 	result.Report.Phases = append(result.Report.Phases, snapshot.Phase{Name: PhaseReplay, Seconds: time.Since(began).Seconds()})
 	result.Replayed, result.Last, result.LeftOut = h.GTIDs.Count(), h.Last, h.LeftOut.String()
-	result.GTIDs = c.Manifest.GTIDs.Union(h.GTIDs).String()
 	return nil
 }
 
-// Schema reads the table definitions and server settings of the chosen snapshot.
+// loadRequest describes the load of what reduce leaves of the chosen snapshot.
+func (c Choice) loadRequest(target Target, o Options, reduce func(*Job) error) LoadRequest {
+	return LoadRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Target: target, Workers: o.Workers, Progress: o.Progress,
+		Reduce: func(job *Job) error {
+			job.Schema.Settings = c.settings(job.Schema.Settings)
+			return reduce(job)
+		}}
+}
+
+// Schema reads the definitions of the chosen snapshot, with the server settings of the newest snapshot before the wanted point.
 func (c Choice) Schema(ctx context.Context) (snapshot.Schema, error) {
-	return snapshot.LoadSchema(ctx, c.From.Store, c.codec, c.Manifest)
+	schema, err := snapshot.LoadSchema(ctx, c.From.Store, c.codec, c.Manifest)
+	schema.Settings = c.settings(schema.Settings)
+	return schema, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // recordingServer is a Server that lists the calls it gets.
@@ -18,6 +19,7 @@ type recordingServer struct {
 	pretender
 	calls            []string
 	lockErr, playErr error
+	loses            topology.GTIDSet // of a replay
 }
 
 func (s *recordingServer) record(call string) { s.calls = append(s.calls, call) }
@@ -32,12 +34,22 @@ func (s *recordingServer) Open(replayFollows bool) (ResumableTarget, error) {
 	return s, nil
 }
 
-func (s *recordingServer) Play(context.Context, binlog.Replay) ([]snapshot.Note, error) {
+func (s *recordingServer) Play(_ context.Context, r binlog.Replay) ([]snapshot.Note, error) {
 	s.record(fmt.Sprint("play, loaded ", s.finished))
+	if s.playErr == nil {
+		s.job.GTIDs = r.From.Union(r.History.GTIDs).Minus(s.loses)
+	}
 	return nil, s.playErr
 }
 
 func (s *recordingServer) CheckReplay(context.Context, binlog.Replay) error { return nil }
+func (s *recordingServer) Executed(context.Context) (topology.GTIDSet, error) {
+	return s.job.GTIDs, nil
+}
+
+func (s *recordingServer) Read(ctx context.Context, workers int) (snapshot.Point, error) {
+	return rehearsedOn{&s.pretender}.Open(ctx, workers)
+}
 
 func (s *recordingServer) DisabledEvents(context.Context) ([]snapshot.Note, error) {
 	return []snapshot.Note{{Text: "an event"}}, nil

@@ -73,7 +73,7 @@ func TestABaseOfThePublicKeyIsCopiedVerifiedAndUnpacked(t *testing.T) {
 	require.ErrorIs(t, err, ErrMethod)
 	plan, err := PlanNew(ctx, repository, Wanted{SnapshotOnly: true}, Faster, on("8.4.6"))
 	require.NoError(t, err)
-	assert.False(t, plan.FallBack(), "there is nothing to fall back to")
+	assert.False(t, plan.FallBack(ctx), "there is nothing to fall back to")
 	dir := t.TempDir()
 	require.NoError(t, plan.Unpack(ctx, dir, Options{Workers: 2}))
 	assert.DirExists(t, filepath.Join(dir, "without_tables"))

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+)
+
+// startOver says how to remove an unfinished restore.
+func (r restoreFlags) startOver() string {
+	if r.dir != "" {
+		return "remove the directory " + r.dir
+	}
+	return "drop the databases of " + r.into + ", failoverd_restore last"
+}
+
+// unfitSnapshot explains why snapshot m, which was named or begun, cannot be restored. It returns nil for other errors.
+func unfitSnapshot(err error, product string, m snapshot.Manifest, r restoreFlags) error {
+	past, isPast := errors.AsType[*restore.PastError](err)
+	damaged, isDamaged := errors.AsType[*restore.DamagedError](err)
+	e := &exitError{code: exitRefused, message: err.Error(), cause: err}
+	switch {
+	case isPast && past.Resumed, isDamaged && damaged.Resumed:
+		e.message = fmt.Sprintf("%s holds an unfinished restore that cannot go on: %s", r.into+r.dir, err)
+		e.hint = "nothing was changed. To start over, " + r.startOver() + ", and give the same command again"
+	case isPast:
+		e.hint = "nothing was started. Without --snapshot the command takes the newest snapshot before that point"
+	case !isDamaged:
+		return nil
+	case !damaged.Avoidable:
+		e.hint = fmt.Sprintf("nothing was started. \"failoverd backup ls %s\" shows which snapshots are sound", product)
+	case r.member || !r.wanted().SnapshotOnly:
+		e.hint = "nothing was started. Unless you name a snapshot, the command takes a sound one and the binary log after it"
+	default:
+		e.hint = fmt.Sprintf("nothing was started. In the place of --snapshot, --to-gtid %s restores the same from an earlier snapshot "+
+			"and the binary log", commandWord(m.GTIDs.String()))
+	}
+	return e
+}
+
+// failedCheck explains a restore or an export that has ended at one of its checks. It returns nil for other errors.
+func failedCheck(err error, product string, choice restore.Choice, r restoreFlags) error {
+	from := func(id string) string {
+		if choice.Reaches().Empty() {
+			return "--snapshot " + id
+		}
+		return fmt.Sprintf("--snapshot %s --to-gtid %s", id, commandWord(choice.Reaches().String()))
+	}
+	const alone = ", as the only flags that say what to restore"
+	first := "" // an export and a part leave nothing behind
+	if r.into+r.dir != "" && r.part.Empty() {
+		first = r.startOver() + ", then "
+	}
+	differs, isDifferent := errors.AsType[*restore.DiffersError](err)
+	_, inReplay := errors.AsType[*restore.ReplayError](err)
+	e := &exitError{code: exitFailed, message: err.Error(), cause: err}
+	switch {
+	case isDifferent:
+		e.hint = fmt.Sprintf("to finish without these changes, and make them yourself, repeat the command with %s%s", from(differs.Older), alone)
+		if differs.Physical {
+			e.hint += ". --new with --method physical restores them"
+		} else if !differs.Damaged {
+			e.hint += fmt.Sprintf(". To have them, %srepeat it with %s", first, from(differs.Newer))
+		}
+	case errors.Is(err, restore.ErrResumed), errors.Is(err, restore.ErrPoint) && first != "":
+		e.hint = first + "give the same command again"
+	case inReplay || !restore.IsDamage(err):
+		return nil
+	case choice.Earlier == "":
+		e.hint = fmt.Sprintf("there is no earlier snapshot. \"failoverd backup verify %s %s\" lists the damage, and --table restores the "+
+			"other tables", product, choice.Manifest.ID)
+	default:
+		e.hint = fmt.Sprintf("to go around the damage, %srepeat the command with %s%s", first, from(choice.Earlier), alone)
+	}
+	return e
+}

@@ -1,0 +1,31 @@
+package binlog
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Upto returns the part of the history that a later snapshot holds, for Play. Its times and sizes are those of the whole.
+func (h *History) Upto(held topology.GTIDSet) *History {
+	part := *h
+	part.GTIDs, part.steps = h.GTIDs.Common(held), slices.Clone(h.steps)
+	for i, s := range part.steps {
+		part.steps[i].begins, part.steps[i].continues = s.begins.Common(held), s.continues.Common(held)
+	}
+	return &part
+}
+
+// StoredBetween returns the bytes of the segments that a store received between two times. It reads none of them.
+func StoredBetween(ctx context.Context, store object.Store, product string, from, to time.Time) (bytes int64, err error) {
+	entries, err := store.List(ctx, SegmentPrefix(product))
+	for _, e := range entries {
+		if e.Modified.After(from) && e.Modified.Before(to) {
+			bytes += e.Size
+		}
+	}
+	return bytes, err
+}

@@ -1,0 +1,236 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Readable is a restored server that the checks can read back.
+type Readable interface {
+	// Read fixes the point at which the server is read.
+	Read(ctx context.Context, workers int) (snapshot.Point, error)
+}
+
+// Executed reads the gtid_executed of a restored server.
+type Executed func(context.Context) (topology.GTIDSet, error)
+
+// DiffersError means that a snapshot and the binary log after it do not give what a newer snapshot holds.
+type DiffersError struct {
+	Older, Newer string
+	// Physical and Damaged describe the newer one.
+	Physical, Damaged bool
+	// Names are those of the objects that differ, each after its kind.
+	Names []string
+}
+
+func (e *DiffersError) Error() string {
+	const most = 5
+	names := strings.Join(e.Names[:min(len(e.Names), most)], ", ")
+	if len(e.Names) > most {
+		names += fmt.Sprintf(" and %d more", len(e.Names)-most)
+	}
+	return fmt.Sprintf("snapshot %s holds changes that %s and the binary log after it lack, as after sql_log_bin = 0: %s", e.Newer, e.Older,
+		names)
+}
+
+// ErrPoint means that a restore has other transactions than were asked for.
+var ErrPoint = errors.New("it is not at the point that was asked for")
+
+// Reaches returns the transactions that the restore is to hold in the end.
+func (c Choice) Reaches() topology.GTIDSet {
+	if c.History == nil {
+		return c.Manifest.GTIDs
+	}
+	return c.Manifest.GTIDs.Union(c.History.GTIDs)
+}
+
+// checkPoint compares the transactions that a restore has delivered with the plan, and with the point that was asked for.
+func (c Choice) checkPoint(delivered topology.GTIDSet) error {
+	if more := delivered.Minus(c.Reaches()).Union(delivered.Common(c.wanted.Before)); !more.Empty() {
+		return fmt.Errorf("%w: it also holds %s", ErrPoint, more)
+	}
+	if missing := c.Reaches().Union(c.wanted.ToGTIDs).Minus(delivered); !missing.Empty() {
+		return fmt.Errorf("%w: it lacks %s", ErrPoint, missing)
+	}
+	return nil
+}
+
+// replaying is a server that holds the snapshot, as a restore or a drill gives it to playChecked.
+type replaying struct {
+	binlog.Player
+	Readable
+	executed Executed
+}
+
+// checkExecuted checks the point that the server is at, and puts it into result.
+func (c Choice) checkExecuted(ctx context.Context, read Executed, result *Result) error {
+	executed, err := read(ctx)
+	if err != nil {
+		return err
+	}
+	result.GTIDs = executed.String()
+	return c.checkPoint(executed)
+}
+
+// playChecked replays the binary log. It halts at the newer snapshot, if there is one, and compares the server with that. In the
+// end it checks the point.
+func (c Choice) playChecked(ctx context.Context, server replaying, o Options, result *Result) error {
+	schema, err := c.Schema(ctx)
+	if err != nil {
+		return err
+	}
+	replay := replayOf(c.Manifest, schema, c.History, o.Progress)
+	play := func(h *binlog.History) error {
+		replay.History = h
+		notes, err := server.Play(ctx, replay)
+		result.Report.addNotes(notes)
+		return err
+	}
+	if n := c.newer; n != nil && (c.Manifest.Physical || len(n.redefined)+len(n.unproved) > 0) {
+		executed, err := server.executed(ctx)
+		if err != nil {
+			return err
+		}
+		if !n.GTIDs.Contains(executed) {
+			result.Report.addNotes([]snapshot.Note{{Text: "the server was not compared with snapshot " + n.ID +
+				" again: an earlier attempt has replayed past it"}})
+		} else if err := play(c.History.Upto(n.GTIDs)); err != nil {
+			return err
+		} else if err := c.compareServer(ctx, server, schema, o, result); err != nil {
+			return err
+		}
+	}
+	if err := play(c.History); err != nil {
+		return err
+	}
+	return c.checkExecuted(ctx, server.executed, result)
+}
+
+// compareServer compares a server that is at the point of the newer snapshot with that snapshot. older is the chosen one's schema.
+func (c Choice) compareServer(ctx context.Context, server Readable, older snapshot.Schema, o Options, result *Result) error {
+	n, workers := c.newer, max(1, o.Workers)
+	point, err := server.Read(ctx, workers)
+	if err != nil {
+		return err
+	}
+	defer point.Close()
+	have, err := point.Schema(ctx)
+	if err != nil {
+		return err
+	}
+	if len(o.rowsOf) > 0 { // the rest comes from the chosen snapshot
+		have.Databases, have.Objects = older.Databases, older.Objects
+	}
+	want, have := o.within(n.schema), o.within(have)
+	differences := slices.DeleteFunc(compareDefinitions(want, have, sameSeries(n.Version, point.About().Version)), func(d Difference) bool {
+		changed := slices.ContainsFunc(n.redefined, func(r Difference) bool { return r.Of == d.Of })
+		if c.Manifest.Physical { // only the restore's own account is in neither snapshot
+			return !changed && d.Extra && d.kind == kindAccount
+		}
+		return !changed || slices.ContainsFunc(result.Report.Notes, func(note snapshot.Note) bool { return note.Of == d.Of })
+	})
+	names := namesOf(differences)
+	if c.Manifest.Physical {
+		names = append(names, stillAsleep(want, have)...)
+	}
+	if len(names) == 0 {
+		tables := slices.DeleteFunc(want.Tables, func(t snapshot.Table) bool {
+			return !n.unproved[t.ID()] || inMemory(t) || !slices.ContainsFunc(have.Tables, func(h snapshot.Table) bool { return h.ID() == t.ID() })
+		})
+		other, err := rehash(ctx, point, workers, tables, summariesOf(n.Manifest))
+		if err != nil {
+			return err
+		}
+		for _, t := range other {
+			names = append(names, rowsOfTable(t.table.ID()))
+		}
+	}
+	return c.judge(names, result)
+}
+
+// Defines reports whether a statement of the history may change a definition in scope, or rows without row events.
+type Defines func(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error)
+
+// compareStored compares the chosen snapshot with the newer one where no server replays the binary log. It trusts the log to
+// explain a changed definition if a statement names the object. defines may be nil if there is no log.
+func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, result *Result) error {
+	n := c.newer
+	if n == nil {
+		return nil
+	}
+	older, err := c.Schema(ctx)
+	if err != nil {
+		return err
+	}
+	want, between := o.within(n.schema), c.History.Upto(n.GTIDs)
+	var names []string
+	for _, d := range compareDefinitions(want, o.within(older), sameSeries(n.Version, c.Manifest.Version)) {
+		scope := binlog.Scope{Tables: []snapshot.TableID{d.id}}
+		if d.kind == kindDatabase {
+			scope = binlog.Scope{Databases: []string{d.id.Database}}
+		}
+		logged := false
+		if !between.GTIDs.Empty() {
+			if logged, err = defines(ctx, between, scope); err != nil {
+				return err
+			}
+		}
+		if !logged {
+			names = append(names, d.Of)
+		}
+	}
+	sums, olderSums := summariesOf(n.Manifest), summariesOf(c.Manifest)
+	for _, t := range want.Tables {
+		if slices.Contains(n.drifted, t.ID()) || n.Logical() && between.GTIDs.Empty() && sums[t.ID()].Sum != olderSums[t.ID()].Sum {
+			names = append(names, rowsOfTable(t.ID()))
+		}
+	}
+	return c.judge(names, result)
+}
+
+func rowsOfTable(id snapshot.TableID) string { return "rows of table " + id.String() }
+
+// newerNote is the subject of the note on what differs from the newer snapshot.
+const newerNote = "newer snapshot"
+
+// judge ends a restore in which these objects differ from the newer snapshot. If the older one was asked for by its name, the
+// restore goes on, and the result says what differs: that may be the only way to the data.
+func (c Choice) judge(names []string, result *Result) error {
+	if len(names) == 0 {
+		return nil
+	}
+	err := &DiffersError{Older: c.Manifest.ID, Newer: c.newer.ID, Physical: c.newer.Physical, Damaged: c.newer.Damage != "", Names: names}
+	if c.wanted.Snapshot == "" {
+		return err
+	}
+	result.Report.addNotes([]snapshot.Note{{Of: newerNote, Differs: true, Text: err.Error()}})
+	return nil
+}
+
+// within returns what a restore with these options brings of a schema.
+func (o Options) within(s snapshot.Schema) snapshot.Schema {
+	outside := func(id snapshot.TableID) bool { return !o.part.Empty() && !o.part.Has(id) }
+	s.Databases = slices.DeleteFunc(slices.Clone(s.Databases), func(d snapshot.Database) bool {
+		return outside(snapshot.TableID{Database: d.Name})
+	})
+	s.Tables = slices.DeleteFunc(slices.Clone(s.Tables), func(t snapshot.Table) bool { return outside(t.ID()) })
+	s.Objects = slices.DeleteFunc(slices.Clone(s.Objects), func(object snapshot.Object) bool {
+		return outside(snapshot.TableID{Database: object.Database, Name: triggeredBy(object)}) || o.Without.Events && object.Kind == "event"
+	})
+	if o.Without.Accounts || !o.part.Empty() {
+		s.Accounts = nil
+	}
+	return s
+}
+
+// Passes reports whether a newer logical snapshot holds a transaction of the replay, and the chosen one was not asked for by name.
+func (c Choice) Passes(gtid topology.GTIDSet) bool {
+	return c.newer != nil && c.newer.Logical() && c.wanted.Snapshot == "" && c.newer.GTIDs.Contains(gtid)
+}

@@ -1,0 +1,184 @@
+package restore
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+func upto(n int64) topology.GTIDSet { return topology.GTIDSpan(master, 1, n) }
+
+// later stores a snapshot of so many transactions within the shelf's binary log, as change leaves it.
+func (s shelf) later(t *testing.T, executed int64, change func(*snapshot.Manifest, *snapshot.Schema, *snapshot.Catalog)) string {
+	t.Helper()
+	at := noon.Add(3*time.Hour + time.Duration(executed-31)*time.Minute + time.Second)
+	m := snapshot.Manifest{Format: snapshot.Format, ID: snapshot.NewID(at, 1), Product: "shop", Epoch: 1, Started: at, Point: at,
+		Finished: at, GTIDs: upto(executed), Parent: s.ids[2], FullAt: noon.Add(2 * time.Hour)}
+	var schema snapshot.Schema
+	var catalog snapshot.Catalog
+	change(&m, &schema, &catalog)
+	put := func(name string, plain []byte, err error) snapshot.Ref {
+		require.NoError(t, err)
+		ref, err := snapshot.PutSealed(t.Context(), s.Places[0].Store, s.Codec, snapshot.DataPrefix("shop", m.ID)+name, plain)
+		require.NoError(t, err)
+		return ref
+	}
+	plain, err := json.Marshal(schema)
+	m.Schema = put("schema", plain, err)
+	plain, err = json.Marshal(catalog)
+	m.Catalog = put("catalog", plain, err)
+	require.NoError(t, snapshot.PutManifest(t.Context(), s.Places[0].Store, s.Codec, m))
+	return m.ID
+}
+
+// losePieces damages a snapshot as releases up to 0.3.0 did.
+func losePieces(_ *snapshot.Manifest, _ *snapshot.Schema, c *snapshot.Catalog) {
+	c.Tables = []snapshot.TableData{{TableID: itemTable.ID(), Deltas: []snapshot.Delta{{Upserts: &snapshot.Chunk{}}}}}
+}
+
+func TestSnapshotAfterTheWantedPointIsRefused(t *testing.T) {
+	s := newShelf(t)
+	for name, w := range map[string]Wanted{
+		"time":   {ToTime: noon.Add(90 * time.Minute)},
+		"set":    {ToGTIDs: upto(25)},
+		"before": {Before: topology.GTIDSpan(master, 25, 25)},
+	} {
+		named, resumed := w, w
+		named.Snapshot, resumed.Unfinished = s.ids[2], begun(s.ids[2])
+		for _, w := range []Wanted{named, resumed} {
+			_, err := Choose(t.Context(), s.Repository, w)
+			var past *PastError
+			require.ErrorAs(t, err, &past, name)
+			assert.Equal(t, w.Snapshot == "", past.Resumed)
+		}
+	}
+	c, err := Choose(t.Context(), s.Repository, Wanted{Snapshot: s.ids[2], ToGTIDs: topology.GTIDSpan(master, 33, 33)})
+	require.NoError(t, err, "one later GTID is ahead of the snapshot")
+	assert.Equal(t, upto(33), c.Reaches())
+}
+
+func TestRestoreChecksTheExecutedGTIDs(t *testing.T) {
+	c, err := Choose(t.Context(), newShelf(t).Repository, Wanted{})
+	require.NoError(t, err)
+	server := &recordingServer{loses: topology.GTIDSpan(master, 40, 40)}
+	result, err := c.Restore(t.Context(), server, Options{})
+	require.ErrorIs(t, err, ErrPoint)
+	assert.Equal(t, master+":1-39", result.GTIDs)
+	assert.NotContains(t, server.calls, "forget")
+
+	c.History = nil // as when a physical base is resumed with --snapshot alone
+	require.ErrorIs(t, c.AfterUnpack(t.Context(), server, server.Executed, Options{}, &result), ErrPoint)
+}
+
+func TestResumedRestoreReadsEarlierRowsBack(t *testing.T) {
+	store, codec, made := madeIn(t)
+	c, server := Choice{From: snapshot.NamedStore{Store: store}, Manifest: made.Manifest, codec: codec}, &recordingServer{}
+	for range 2 {
+		_, err := c.Restore(t.Context(), server, Options{})
+		require.NoError(t, err)
+	}
+	server.rows[string(itemRow(1, "")[1:5])] = itemRow(1, "other")
+	_, err := c.Restore(t.Context(), server, Options{})
+	require.ErrorIs(t, err, ErrResumed)
+}
+
+func TestRestoreGoesAroundADamagedSnapshotOrRefuses(t *testing.T) {
+	s := newShelf(t)
+	damaged := s.later(t, 35, losePieces)
+	for reaches, w := range map[int64]Wanted{40: {}, 35: {SnapshotOnly: true}, 37: {ToGTIDs: upto(37)}} {
+		c, err := Choose(t.Context(), s.Repository, w)
+		require.NoError(t, err)
+		assert.Equal(t, s.ids[2], c.Manifest.ID)
+		assert.Equal(t, upto(reaches), c.Reaches())
+		assert.Contains(t, c.Around(), damaged)
+		assert.Equal(t, s.ids[1], c.Earlier)
+	}
+	for _, w := range []Wanted{{Snapshot: damaged, SnapshotOnly: true}, {Unfinished: begun(damaged)}} {
+		_, err := Choose(t.Context(), s.Repository, w)
+		var refused *DamagedError
+		require.ErrorAs(t, err, &refused)
+		assert.Equal(t, w.Snapshot == "", refused.Resumed)
+		assert.True(t, refused.Avoidable)
+	}
+	for _, w := range []Wanted{{}, {SnapshotOnly: true}} {
+		_, err := Choose(t.Context(), s.Only(s.Places[0]), w)
+		require.ErrorIs(t, err, binlog.ErrHistory, "this store has no binary log")
+	}
+}
+
+func TestReplayPastANewerSnapshotIsComparedWithIt(t *testing.T) {
+	s := newShelf(t)
+	s.later(t, 35, func(m *snapshot.Manifest, schema *snapshot.Schema, c *snapshot.Catalog) {
+		losePieces(m, schema, c)
+		schema.Accounts, schema.Settings = []snapshot.Account{{User: "app", Host: "%"}}, map[string]string{"time_zone": "+02:00"}
+	})
+	c, err := Choose(t.Context(), s.Repository, Wanted{})
+	require.NoError(t, err)
+	server := &recordingServer{}
+	var differs *DiffersError
+	_, err = c.Restore(t.Context(), server, Options{})
+	require.ErrorAs(t, err, &differs)
+	assert.Equal(t, []string{"account app@%"}, differs.Names)
+	assert.Equal(t, upto(35), server.job.GTIDs, "it stays where a repeated command finds the same")
+	assert.Equal(t, "+02:00", server.job.Schema.Settings["time_zone"])
+
+	_, err = c.Restore(t.Context(), &recordingServer{}, Options{Without: Without{Accounts: true}})
+	require.NoError(t, err)
+
+	contents, err := c.Contents(t.Context())
+	require.NoError(t, err)
+	for _, logged := range []bool{false, true} {
+		_, err = contents.Compare(t.Context(), func(context.Context, *binlog.History, binlog.Scope) (bool, error) { return logged, nil })
+		assert.Equal(t, logged, err == nil, "export: %v", err)
+	}
+
+	report, err := Drills{Repository: s.Repository, Scratch: &pretender{player: &fakePlayer{}}}.Run(t.Context(), "")
+	require.NoError(t, err)
+	assert.Contains(t, strings.Join(report.Failed, ""), "account app@%")
+
+	c, err = Choose(t.Context(), s.Repository, Wanted{Snapshot: s.ids[2], ToGTIDs: upto(40)})
+	require.NoError(t, err)
+	result, err := c.Restore(t.Context(), &recordingServer{}, Options{})
+	require.NoError(t, err)
+	assert.True(t, result.Report.Differs(), "a named snapshot is finished, and the report says what differs")
+	assert.Equal(t, master+":1-40", result.GTIDs)
+}
+
+func TestMethodIsChosenWithoutTheLogOfAnOldBase(t *testing.T) {
+	const behind = 200
+	s := newShelf(t)
+	s.Repository = s.Only(s.Places[0])
+	store := s.Places[0].Store.(*objecttest.Memory)
+	s.ship(t, store, 31, 32+behind)
+	s.later(t, 31, func(m *snapshot.Manifest, _ *snapshot.Schema, _ *snapshot.Catalog) {
+		m.Format, m.Physical, m.Full, m.Version = snapshot.FormatPhysical, true, true, "8.4.6"
+		m.Tables, m.Totals = []snapshot.TableSummary{{Bytes: 1e10}}, snapshot.Totals{Tables: 1, Bytes: 1e10}
+	})
+	newest := s.later(t, 31+behind, func(*snapshot.Manifest, *snapshot.Schema, *snapshot.Catalog) {})
+	var reads atomic.Int64
+	store.Inject(func(_ context.Context, call objecttest.Call) objecttest.Fault {
+		if call.Method == "get" && strings.Contains(call.Key, "/binlog/") {
+			reads.Add(1)
+		}
+		return objecttest.Fault{}
+	})
+	for _, method := range []Method{Logical, Faster} {
+		reads.Store(0)
+		plan, err := PlanNew(t.Context(), s.Repository, Wanted{}, method,
+			Machine{Version: func(context.Context) (string, error) { return "8.4.6", nil }})
+		require.NoError(t, err)
+		assert.Equal(t, newest, plan.Manifest.ID)
+		assert.Less(t, reads.Load(), int64(behind/4), method)
+	}
+}

@@ -1,0 +1,72 @@
+package restore
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+var (
+	// incidental matches what SHOW CREATE prints differently for the same table or database: the counter, a character set that its
+	// collation implies, and the place and encryption, which a restore notes when it cannot keep them.
+	incidental = regexp.MustCompile(` AUTO_INCREMENT=\d+| CHARACTER SET \w+( COLLATE)| /\*!\d+ (?:DEFAULT )?ENCRYPTION='[YN]' \*/|` +
+		` ENCRYPTION='[YN]'| /\*!50100 TABLESPACE .*? \*/| (?:DATA|INDEX) DIRECTORY='[^']*'`)
+	// eventStatus matches the status of an event, which differs between a master and its replicas.
+	eventStatus = regexp.MustCompile(`( PRESERVE) (?:ENABLE|DISABLE(?: ON (?:REPLICA|SLAVE))?)`)
+)
+
+// compareDefinitions compares the definitions of two servers, or of one at two times. Different series of MySQL print them
+// differently: unless exact is set, it compares only the columns of tables and the names of everything else.
+func compareDefinitions(want, have snapshot.Schema, exact bool) []Difference {
+	return CompareSchemas(essentials(want, exact), essentials(have, exact))
+}
+
+func essentials(s snapshot.Schema, exact bool) (e snapshot.Schema) {
+	text := func(create string, without *regexp.Regexp) string {
+		if !exact {
+			return ""
+		}
+		return without.ReplaceAllString(create, "$1")
+	}
+	for _, d := range s.Databases {
+		e.Databases = append(e.Databases, snapshot.Database{Name: d.Name, Create: text(d.Create, incidental)})
+	}
+	for _, t := range s.Tables {
+		e.Tables = append(e.Tables, snapshot.Table{Database: t.Database, Name: t.Name, Columns: t.Columns, Key: t.Key,
+			Create: text(t.Create, incidental)})
+	}
+	for _, o := range s.Objects {
+		if !exact {
+			o = snapshot.Object{Kind: o.Kind, Database: o.Database, Name: o.Name}
+		}
+		o.Create, o.Asleep, o.Proof, o.DatabaseCollation = text(o.Create, eventStatus), false, "", ""
+		e.Objects = append(e.Objects, o)
+	}
+	for _, a := range s.Accounts {
+		if !exact {
+			a = snapshot.Account{User: a.User, Host: a.Host}
+		}
+		e.Accounts = append(e.Accounts, a)
+	}
+	return e
+}
+
+// stillAsleep names the events that run at the master according to want, and that a replay has left disabled in have.
+func stillAsleep(want, have snapshot.Schema) (names []string) {
+	for _, o := range have.Objects {
+		if o.Asleep && slices.ContainsFunc(want.Objects, func(w snapshot.Object) bool {
+			return w.Kind == o.Kind && w.Database == o.Database && w.Name == o.Name && w.AtMaster == snapshot.EventEnabled
+		}) {
+			names = append(names, "status of event "+o.Database+"."+o.Name)
+		}
+	}
+	return names
+}
+
+func namesOf(differences []Difference) (names []string) {
+	for _, d := range differences {
+		names = append(names, d.Of)
+	}
+	return names
+}

@@ -1,0 +1,134 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// newerSnapshot is the newest snapshot before the wanted point, where a restore begins at an older one. It alone shows what was
+// changed in between without the binary log, for example with sql_log_bin = 0.
+type newerSnapshot struct {
+	snapshot.Manifest
+	schema snapshot.Schema
+	// redefined are the differences between its definitions and those of the older snapshot. The binary log may explain them.
+	redefined []Difference
+	// drifted are the tables in which a snapshot since the older one found rows that were changed without the binary log.
+	drifted []snapshot.TableID
+	// unproved are the tables whose rows no snapshot since the older one has compared with the binary log.
+	unproved map[snapshot.TableID]bool
+}
+
+// findNewer sets c.newer if the replay passes a snapshot whose definitions can be read.
+func (s *choosing) findNewer(ctx context.Context, c *Choice) error {
+	var passed []snapshot.StoredSnapshot
+	for _, h := range s.held {
+		if h.Point.After(c.Manifest.Point) && s.precedes(h.Manifest) && h.GTIDs.Contains(c.Manifest.GTIDs) && c.Reaches().Contains(h.GTIDs) {
+			passed = append(passed, h)
+		}
+	}
+	for last, h := range slices.Backward(passed) {
+		n := &newerSnapshot{unproved: map[snapshot.TableID]bool{}}
+		from, m, err := s.loadDamagedToo(ctx, h)
+		if err == nil {
+			n.Manifest, n.Damage = m, h.Damage
+			n.schema, err = snapshot.LoadSchema(ctx, from.Store, c.codec, m)
+		}
+		if IsDamage(err) || errors.Is(err, snapshot.ErrSealed) {
+			s.repository.Tell(fmt.Errorf("the restore is not compared with snapshot %s: %w", h.ID, err))
+			continue
+		} else if err != nil {
+			return err
+		}
+		older, err := c.Schema(ctx)
+		if IsDamage(err) { // the restore reports it
+			return nil
+		} else if err != nil {
+			return err
+		}
+		n.redefined = compareDefinitions(n.schema, older, sameSeries(n.Version, c.Manifest.Version))
+		s.findUnproved(ctx, n, c.Manifest, passed[:last+1])
+		c.newer = n
+		break
+	}
+	return nil
+}
+
+// IsDamage reports whether an error says that a part of a snapshot is damaged or missing in every store.
+func IsDamage(err error) bool {
+	return errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, object.ErrNotFound)
+}
+
+func sameSeries(a, b string) bool { return topology.SeriesOf(a) == topology.SeriesOf(b) }
+
+// loadDamagedToo also loads a snapshot that has lost rows. Its definitions and its sums are right.
+func (s *choosing) loadDamagedToo(ctx context.Context, h snapshot.StoredSnapshot) (snapshot.NamedStore, snapshot.Manifest, error) {
+	h.Damage = ""
+	return s.repository.Load(ctx, h)
+}
+
+// findUnproved follows the snapshots from older to n. Each has compared a table with the binary log, or derived it from the log,
+// unless it had to read that table whole.
+func (s *choosing) findUnproved(ctx context.Context, n *newerSnapshot, older snapshot.Manifest, passed []snapshot.StoredSnapshot) {
+	var before snapshot.Manifest
+	for _, h := range s.held {
+		if h.Logical() && !h.Point.After(older.Point) {
+			before = h.Manifest
+		}
+	}
+	all := false
+	for _, h := range passed {
+		if h.Physical {
+			continue
+		}
+		n.drifted = append(n.drifted, h.Drifted...)
+		switch {
+		case all:
+		case h.Full: // a service that takes no incremental snapshots compares nothing
+			all = h.UUID != before.UUID || before.Full && n.Full
+		case h.Parent != before.ID:
+			all = true
+		default:
+			_, m, err := s.loadDamagedToo(ctx, h)
+			all = err != nil
+			for _, t := range m.Tables {
+				n.unproved[t.TableID] = n.unproved[t.TableID] || t.Way == string(snapshot.ByWhole)
+			}
+		}
+		before = h.Manifest
+	}
+	for _, d := range n.redefined {
+		n.unproved[d.id] = true
+	}
+	for _, t := range n.schema.Tables {
+		n.unproved[t.ID()] = n.unproved[t.ID()] || all || slices.Contains(n.drifted, t.ID())
+	}
+	maps.DeleteFunc(n.unproved, func(_ snapshot.TableID, unproved bool) bool { return !unproved || n.Physical }) // a base has no sums
+}
+
+// settings returns the settings of the chosen snapshot as they were at the wanted point, for the binary log has no SET GLOBAL.
+func (c Choice) settings(recorded map[string]string) map[string]string {
+	if c.newer == nil || !sameSeries(c.newer.Version, c.Manifest.Version) {
+		return recorded
+	}
+	now := map[string]string{}
+	maps.Copy(now, recorded)
+	for name, value := range c.newer.schema.Settings {
+		switch name {
+		case "lower_case_table_names", "innodb_page_size", "innodb_data_file_path": // the data was written with these
+		case "partial_revokes": // the older accounts may have some
+			if recorded[name] != "ON" {
+				now[name] = value
+			}
+		default:
+			now[name] = value
+		}
+	}
+	return now
+}
