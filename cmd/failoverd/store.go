@@ -200,7 +200,7 @@ func (c *cli) printExamined(all []examined, role string) {
 		c.printTable(t)
 		if e.LifecycleRules != "" {
 			c.println()
-			c.say("  ", "A bucket with versions needs this lifecycle rule. Save it as FILE, with the rules that the bucket has, and set them:")
+			c.say("  ", "A bucket with versions needs the rule below. Save it in FILE, with the bucket's other rules:")
 			c.println("  aws s3api put-bucket-lifecycle-configuration --bucket BUCKET --lifecycle-configuration file://FILE")
 			c.println()
 			c.println("  " + strings.ReplaceAll(e.LifecycleRules, "\n", "\n  "))

@@ -100,6 +100,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		return errors.Join(err, node.Close())
 	}
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, parts: p}
+	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
 	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: saver.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable, Members: b, Authorities: p.authorities,
 		Installation: p.installation, Activity: p.readActivity})

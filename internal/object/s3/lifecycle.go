@@ -47,6 +47,8 @@ func (e *Examination) lifecycle(ctx context.Context, b *bucket) Finding {
 		return Finding{Unknown, "s3:GetLifecycleConfiguration tells; no role needs it"}
 	case err != nil && !hasCode(err, "NoSuchLifecycleConfiguration"):
 		return Finding{Unknown, b.failed(ctx, "ask for the lifecycle rules", err).Error()}
+	case e.LifecycleRules != "" && e.Versions.Answer == Unknown:
+		return Finding{Unknown, "one is missing if the bucket keeps versions"}
 	case !found.versions:
 		return Finding{No, "old versions are kept for ever, so pruning frees nothing"}
 	case !found.markers:
