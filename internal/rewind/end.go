@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	logevent "github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -49,14 +50,14 @@ func (l *Log) End(foreign topology.GTIDSet) (*End, error) {
 	end := &End{Log: l, At: -1, Set: foreign}
 	t := &tail{series: on, parser: l.parser(), sessions: map[uint32]topology.GTIDSet{}}
 	err := l.each(0, func(at int64, raw []byte) error {
-		if kind := replication.EventType(raw[4]); !isGTID(kind) && end.At < 0 {
+		if !isGTID(logevent.Type(raw)) && end.At < 0 {
 			return nil
 		}
 		e, err := t.parser.Parse(raw)
 		if err != nil {
 			return err
 		}
-		gtid, begins, err := gtidOf(e)
+		gtid, begins, err := logevent.GTIDOf(e)
 		if err != nil {
 			return err
 		}
@@ -162,7 +163,7 @@ func (t *tail) statement(e *replication.QueryEvent) ([]string, error) {
 		t.open = true
 	case sql == "COMMIT", sql == "ROLLBACK":
 		return nil, errors.New("changed a table that is not transactional, or nothing")
-	case e.ErrorCode != 0, !t.open && !loggedWithXid(e.StatusVars): // XA START too
+	case e.ErrorCode != 0, !t.open && !logevent.StatusVars(e.StatusVars).HasXid(): // XA START too
 		return nil, errors.New("is a statement that recovery does not roll back")
 	case !t.open:
 		at = definition

@@ -3,7 +3,6 @@ package rewind
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	logevent "github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -53,7 +53,7 @@ func Open(dataDir, base string) (*Log, error) {
 	}
 	l := &Log{Path: path, UUID: uuid, dataDir: dataDir, opened: opened}
 	err = l.each(0, func(_ int64, raw []byte) error {
-		switch kind := replication.EventType(raw[4]); {
+		switch kind := logevent.Type(raw); {
 		case kind == replication.FORMAT_DESCRIPTION_EVENT:
 			l.crashed = raw[17]&inUse != 0
 			raw[17] &^= inUse // its checksum was made without this flag
@@ -96,15 +96,15 @@ func (l *Log) note(raw []byte) error {
 	if err != nil {
 		return err
 	}
-	switch event := e.Event.(type) {
+	switch parsed := e.Event.(type) {
 	case *replication.FormatDescriptionEvent:
-		l.Version = event.ServerVersion
+		l.Version = parsed.ServerVersion
 	case *replication.PreviousGTIDsEvent:
-		l.Earlier, err = topology.ParseGTIDSet(event.GTIDSets)
+		l.Earlier, err = topology.ParseGTIDSet(parsed.GTIDSets)
 		l.Held = l.Earlier
 	default:
 		var gtid topology.GTIDSet
-		gtid, _, err = gtidOf(e)
+		gtid, _, err = logevent.GTIDOf(e)
 		l.Held = l.Held.Union(gtid)
 	}
 	return err
@@ -123,24 +123,6 @@ func (l *Log) parser() *replication.BinlogParser {
 		return nil
 	}
 	return parser
-}
-
-// gtidOf is the transaction that an event begins; ok says that it begins one.
-func gtidOf(e *replication.BinlogEvent) (gtid topology.GTIDSet, event *replication.GTIDEvent, err error) {
-	switch begins := e.Event.(type) {
-	case *replication.GTIDEvent:
-		event = begins
-	case *replication.GtidTaggedLogEvent:
-		event = &begins.GTIDEvent
-	default:
-		return gtid, nil, nil
-	}
-	next, err := event.GTIDNext()
-	if err != nil {
-		return gtid, nil, err
-	}
-	gtid, err = topology.ParseGTIDSet(next.String())
-	return gtid, event, err
 }
 
 // maxEvent is more than any event of MySQL takes.
@@ -177,7 +159,7 @@ func (l *Log) each(from int64, do func(at int64, raw []byte) error) error {
 		if err != nil {
 			return err
 		}
-		size := int64(binary.LittleEndian.Uint32(header[9:]))
+		size := logevent.Size(header)
 		if size < replication.EventHeaderSize || size > maxEvent {
 			return fmt.Errorf("the event at %d cannot be read", at)
 		}

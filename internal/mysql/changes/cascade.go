@@ -2,11 +2,12 @@ package changes
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -19,6 +20,8 @@ type cascades struct {
 	causes map[snapshot.TableID]*cause
 	// redefined are the tables that DDL named. Their foreign keys, or their names, may have been others for a time.
 	redefined map[snapshot.TableID]bool
+	// unclear are the tables whose foreign keys could not be read for certain.
+	unclear []snapshot.TableID
 	// possible says that some row was deleted or updated, in whatever table.
 	possible bool
 }
@@ -37,43 +40,29 @@ type cause struct {
 	updated map[string]bool // by column
 }
 
-const (
-	quoted     = "`(?:[^`]|``)+`"
-	quotedList = quoted + "(?:, ?" + quoted + ")*"
-	action     = "(CASCADE|SET NULL|SET DEFAULT|RESTRICT|NO ACTION)"
-)
-
-var (
-	quotedName = regexp.MustCompile(quoted)
-	// foreignKeyLine is a foreign key as SHOW CREATE TABLE prints it.
-	foreignKeyLine = regexp.MustCompile(` FOREIGN KEY \((` + quotedList + `)\) REFERENCES (` + quoted + `(?:\.` + quoted + `)?) \((` +
-		quotedList + `)\)(?: MATCH \w+)?(?: ON DELETE ` + action + `)?(?: ON UPDATE ` + action + `)?`)
-)
-
 func newCascades(tables []snapshot.Table) *cascades {
 	c := &cascades{keys: map[snapshot.TableID][]foreignKey{}, causes: map[snapshot.TableID]*cause{}, redefined: map[snapshot.TableID]bool{}}
 	for _, t := range tables {
-		if !strings.Contains(t.Create, " FOREIGN KEY ") {
-			continue
+		keys, certain := sqltext.ForeignKeys(t.Create)
+		if !certain {
+			c.unclear = append(c.unclear, t.ID())
 		}
-		for _, match := range foreignKeyLine.FindAllStringSubmatch(t.Create, -1) {
-			key := foreignKey{child: t.ID(), columns: namesIn(match[1]), referred: namesIn(match[3]), deletes: match[4] == "CASCADE",
-				clears: strings.HasPrefix(match[4], "SET"), follows: match[5] == "CASCADE" || strings.HasPrefix(match[5], "SET")}
-			if !key.deletes && !key.clears && !key.follows {
+		for _, k := range keys {
+			if !k.OnDelete.ChangesRows() && !k.OnUpdate.ChangesRows() {
 				continue
 			}
-			names := append([]string{strings.ToLower(t.Database)}, namesIn(match[2])...)
-			parent := snapshot.TableID{Database: names[len(names)-2], Name: names[len(names)-1]}
-			c.keys[parent] = append(c.keys[parent], key)
+			parent := folded(snapshot.TableID{Database: cmp.Or(k.ParentDatabase, t.Database), Name: k.Parent})
+			deletes := k.OnDelete == sqltext.Cascade
+			c.keys[parent] = append(c.keys[parent], foreignKey{child: t.ID(), columns: lowered(k.Columns), referred: lowered(k.ParentColumns),
+				deletes: deletes, clears: !deletes && k.OnDelete.ChangesRows(), follows: k.OnUpdate.ChangesRows()})
 		}
 	}
 	return c
 }
 
-func namesIn(list string) []string {
-	names := quotedName.FindAllString(list, -1)
+func lowered(names []string) []string {
 	for i, name := range names {
-		names[i] = strings.ToLower(strings.ReplaceAll(name[1:len(name)-1], "``", "`"))
+		names[i] = strings.ToLower(name)
 	}
 	return names
 }
@@ -155,6 +144,11 @@ func (c *cascades) reached(tables []snapshot.Table) []snapshot.TableID {
 		}
 	}
 	reached := map[snapshot.TableID]bool{}
+	for _, id := range c.unclear {
+		reached[id] = true
+		c.noteDelete(id)
+		c.noteUnknownUpdate(id)
+	}
 	for next := slices.Collect(maps.Keys(c.causes)); len(next) > 0; next = next[1:] {
 		in := c.causes[next[0]]
 		isUpdated := func(column string) bool {

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -59,6 +60,7 @@ func TestAStatementReachesOnlyTheTablesThatItNames(t *testing.T) {
 	schema := snapshot.Schema{Tables: []snapshot.Table{{Database: "a", Name: "t"}, {Database: "a", Name: "cache"},
 		{Database: "b", Name: "cache"}}}
 	for statement, place := range map[string]int{"TRUNCATE a.cache": 1, "truncate `Cache`": 1, "TRUNCATE /*!80000t*/": 0} {
-		assert.Equal(t, []snapshot.TableID{schema.Tables[place].ID()}, tablesOf(statement, "a", named, &schema), statement)
+		assert.Equal(t, []snapshot.TableID{schema.Tables[place].ID()}, tablesOf(event.Query{Text: statement, Database: "a"}, named, &schema),
+			statement)
 	}
 }

@@ -6,11 +6,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
@@ -27,11 +27,7 @@ type FileWriter struct {
 	event           []byte
 }
 
-// The places in an event's header (MySQL source documentation, "Binlog Event Header").
-const (
-	positionAt    = 13
-	checksumBytes = replication.BinlogChecksumLength
-)
+const checksumBytes = replication.BinlogChecksumLength
 
 // Event writes the next event.
 func (w *FileWriter) Event(e binlog.Event) error {
@@ -40,7 +36,7 @@ func (w *FileWriter) Event(e binlog.Event) error {
 	}
 	if e.Format {
 		w.format = continued(e.Raw)
-		w.format[flagsAt] &^= byte(replication.LOG_EVENT_BINLOG_IN_USE_F) // or mysqlbinlog warns of a crash
+		w.format[event.FlagsAt] &^= byte(replication.LOG_EVENT_BINLOG_IN_USE_F) // or mysqlbinlog warns of a crash
 		return nil
 	}
 	if e.Begins && w.format != nil && (w.out == nil || w.size >= w.MaxBytes || !sameFormat(w.format, w.written)) {
@@ -78,9 +74,9 @@ func (w *FileWriter) begin() error {
 func (w *FileWriter) write(raw []byte, checksum bool) error {
 	w.size += int64(len(raw))
 	w.event = append(w.event[:0], raw...)
-	binary.LittleEndian.PutUint32(w.event[positionAt:], uint32(w.size))
-	if body := len(raw) - checksumBytes; checksum {
-		binary.LittleEndian.PutUint32(w.event[body:], crc32.ChecksumIEEE(w.event[:body]))
+	binary.LittleEndian.PutUint32(w.event[event.PositionAt:], uint32(w.size))
+	if checksum {
+		event.SetChecksum(w.event)
 	}
 	_, err := w.out.Write(w.event)
 	return err

@@ -63,7 +63,7 @@ func (r *replay) goOn(ctx context.Context, executed topology.GTIDSet) error {
 	switch {
 	case len(t.tables) == 0 && reachOf(t.statement) == nothing && slices.Contains(lacksObject, number):
 		return r.skip(ctx, stopped)
-	case again && r.standIns && !stopped.Passing() && !makesTable(t.statement): // it needs the table's columns
+	case again && r.standIns && !stopped.Passing() && !begins(t.statement, "CREATE TABLE"): // it needs the table's columns
 		return r.skip(ctx, stopped)
 	case again || !slices.Contains(lacksTable, number):
 		return stopped
@@ -80,19 +80,13 @@ func (r *replay) goOn(ctx context.Context, executed topology.GTIDSet) error {
 	return stopped
 }
 
-func makesTable(statement string) bool {
-	return strings.HasPrefix(strings.ToUpper(withoutComments(statement)), "CREATE TABLE")
-}
-
 // namedIn are those of the tables that a statement about tables may name.
 func namedIn(t logged, tables []snapshot.TableID) []snapshot.TableID {
-	if t.statement == "" || reachOf(t.statement) == nothing {
+	if reachOf(t.statement) == nothing {
 		return nil
 	}
-	text := strings.ToLower(t.statement)
-	return slices.DeleteFunc(slices.Clone(tables), func(id snapshot.TableID) bool {
-		return !mentions(text, id.Name) || !strings.EqualFold(id.Database, t.database) && !mentions(text, id.Database)
-	})
+	names := namesIn(t.statement)
+	return slices.DeleteFunc(slices.Clone(tables), func(id snapshot.TableID) bool { return !names.hasTable(id) })
 }
 
 // missing are the tables that were left out and have not been made since.

@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/go-mysql-org/go-mysql/replication"
-
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -45,9 +44,8 @@ func NativeAccounts(ctx context.Context, h *binlog.History, settings map[string]
 		return nil, nil
 	}
 	err = h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {
-		if replication.EventType(e.Raw[4]) == replication.QUERY_EVENT {
-			_, statement, _ := cutQuery(e.Raw)
-			accounts = append(accounts, variables.NativeAccounts(statement)...)
+		if q, ok := event.CutQuery(e.Raw); ok && !q.Delimits() {
+			accounts = append(accounts, variables.NativeAccounts(q.Text)...)
 		}
 		return nil
 	})

@@ -1,15 +1,14 @@
 package changes
 
 import (
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
@@ -29,12 +28,12 @@ func (o *omitter) send(e binlog.Event, send func(raw []byte) error) error {
 	if o.second = e.Begins; e.Begins {
 		o.grantTables = nil
 	}
-	if alone && replication.EventType(e.Raw[4]) == replication.QUERY_EVENT {
-		if _, statement, ok := cutQuery(e.Raw); ok && o.omits(statement) {
-			if err := send(queryLike(e.Raw, "BEGIN")); err != nil {
+	if alone {
+		if q, ok := event.CutQuery(e.Raw); ok && o.omits(q) {
+			if err := send(event.QueryLike(e.Raw, "BEGIN")); err != nil {
 				return err
 			}
-			return send(queryLike(e.Raw, "COMMIT"))
+			return send(event.QueryLike(e.Raw, "COMMIT"))
 		}
 	}
 	if o.omit.Accounts && o.ofGrantTable(e.Raw) {
@@ -43,30 +42,32 @@ func (o *omitter) send(e binlog.Event, send func(raw []byte) error) error {
 	return send(e.Raw)
 }
 
-var (
-	// comments also matches the marks around a comment that is executed, and not what is between them.
-	comments         = regexp.MustCompile(`(?s)/\*!\d*|/\*.*?\*/|\*/`)
-	accountStatement = regexp.MustCompile(`(?i)^\s*(?:(?:CREATE|ALTER|DROP|RENAME)\s+(?:USER|ROLE)|SET\s+(?:PASSWORD|DEFAULT\s+ROLE)|` +
-		`GRANT|REVOKE)\b`)
-	eventStatement = regexp.MustCompile(`(?i)^\s*(?:CREATE|ALTER|DROP)\s+(?:DEFINER\s*=\s*(?:` + "`[^`]*`" + `|'[^']*'|"[^"]*"|\s*@\s*|` +
-		`[\w.%$()-])+\s+)?EVENT\b`)
-	grantTable = regexp.MustCompile(`^\x05mysql\x00(?s:.)(?:user|db|global_grants|tables_priv|columns_priv|procs_priv|proxies_priv|` +
-		`default_roles|role_edges|password_history)\x00`)
-)
-
-func (o *omitter) omits(statement string) bool {
-	if len(o.omit.AllButRowsOf) > 0 || !o.omit.Accounts && !o.omit.Events {
-		return len(o.omit.AllButRowsOf) > 0
-	}
-	statement = comments.ReplaceAllString(withoutComments(statement), " ")
-	return o.omit.Accounts && accountStatement.MatchString(statement) || o.omit.Events && eventStatement.MatchString(statement)
+func (o *omitter) omits(q event.Query) bool {
+	return len(o.omit.AllButRowsOf) > 0 || o.omit.Accounts && begins(q, aboutAccounts...) || o.omit.Events && isAboutEvent(q)
 }
+
+// isAboutEvent reports whether a statement creates, alters or drops a scheduled event.
+func isAboutEvent(q event.Query) bool {
+	if !begins(q, "CREATE DEFINER", "ALTER DEFINER") {
+		return begins(q, "CREATE EVENT", "ALTER EVENT", "DROP EVENT")
+	}
+	tokens, _ := q.Tokens()
+	for i := 2; i < len(tokens); i++ {
+		if tokens[i].Is("EVENT", "VIEW", "TRIGGER", "FUNCTION", "PROCEDURE") && !tokens[i-1].Is("=", "@", ".") { // or it is of the definer
+			return tokens[i].Is("EVENT")
+		}
+	}
+	return false
+}
+
+var grantTable = regexp.MustCompile(`^\x05mysql\x00(?s:.)(?:user|db|global_grants|tables_priv|columns_priv|procs_priv|proxies_priv|` +
+	`default_roles|role_edges|password_history)\x00`)
 
 // ofGrantTable reports whether an event maps or changes a table of accounts, as after UPDATE mysql.user. Both kinds begin with the
 // table's number in six bytes and two of flags (MySQL source documentation, "Table_map_event").
 func (o *omitter) ofGrantTable(raw []byte) bool {
 	body := raw[replication.EventHeaderSize:]
-	switch replication.EventType(raw[4]) {
+	switch event.Type(raw) {
 	case replication.TABLE_MAP_EVENT:
 		if len(body) > 8 && grantTable.Match(body[8:]) {
 			o.grantTables = append(o.grantTables, string(body[:6]))
@@ -89,17 +90,4 @@ func startStatements(omit binlog.Omit) []string {
 		names[i] = sqltext.Identifier(id.Database, id.Name)
 	}
 	return []string{noFiltersSQL, fmt.Sprintf(onlyTablesSQL, strings.Join(names, ", ")), startReplicaSQL}
-}
-
-// queryLike returns a query event with the time and the origin of another one, and without a database or variables.
-func queryLike(raw []byte, statement string) []byte {
-	event := slices.Concat(raw[:replication.EventHeaderSize], make([]byte, 13+1), []byte(statement))
-	binary.LittleEndian.PutUint16(event[flagsAt:], replication.LOG_EVENT_SUPPRESS_USE_F)
-	const sizeAt = 9
-	if hasChecksum(raw) {
-		binary.LittleEndian.PutUint32(event[sizeAt:], uint32(len(event)+crc32.Size))
-		return binary.LittleEndian.AppendUint32(event, crc32.ChecksumIEEE(event))
-	}
-	binary.LittleEndian.PutUint32(event[sizeAt:], uint32(len(event)))
-	return event
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
@@ -26,10 +27,10 @@ func TestAccountsAndEventsBecomeEmptyTransactions(t *testing.T) {
 		} {
 			var sent []string
 			o := omitter{omit: binlog.Omit{Accounts: true, Events: true}, second: true}
-			require.NoError(t, o.send(binlog.Event{Raw: queryLike(like, statement), Ends: true}, func(raw []byte) error {
-				_, text, _ := cutQuery(raw)
-				sent = append(sent, text)
-				assert.Equal(t, hasChecksum(like), hasChecksum(raw))
+			require.NoError(t, o.send(binlog.Event{Raw: event.QueryLike(like, statement), Ends: true}, func(raw []byte) error {
+				q, _ := event.CutQuery(raw)
+				sent = append(sent, q.Text)
+				assert.Equal(t, event.HasChecksum(like), event.HasChecksum(raw))
 				return nil
 			}))
 			assert.Equal(t, map[bool][]string{true: {"BEGIN", "COMMIT"}, false: {statement}}[omitted], sent)
@@ -44,7 +45,7 @@ func TestOnlyStatementsThatCannotReachAPartAreIgnored(t *testing.T) {
 		"RENAME TABLE a TO b, c TO Orders": true, "ALTER TABLE p EXCHANGE PARTITION x WITH TABLE orders": true, "DROP DATABASE shop": true,
 		"CREATE TABLE blog.new (i INT)": true, "UPDATE items SET n = f()": true, "XA COMMIT X'61',X'',1": true,
 	} {
-		assert.Equal(t, want, mayDefine("shop", statement, scope), statement)
+		assert.Equal(t, want, mayDefine(event.Query{Text: statement, Database: "shop"}, scope), statement)
 	}
-	assert.True(t, mayDefine("blog", "DROP PROCEDURE p", scope))
+	assert.True(t, mayDefine(event.Query{Text: "DROP PROCEDURE p", Database: "blog"}, scope))
 }

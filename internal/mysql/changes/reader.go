@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/event"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -51,10 +54,6 @@ func (r *Reader) Since(ctx context.Context, from, upto topology.GTIDSet, schema 
 	return g.result(), nil
 }
 
-// cascadesLogged is the first version that logs what foreign keys change in other
-// tables (MySQL 9.6 Release Notes: foreign keys are enforced by the SQL layer).
-const cascadesLogged = 90600
-
 // gatherer notes what the wanted transactions changed.
 type gatherer struct {
 	wanted, found topology.GTIDSet
@@ -65,7 +64,7 @@ type gatherer struct {
 	changed       snapshot.Changed
 	parser        *replication.BinlogParser
 
-	stream   transactions
+	stream   event.Transactions
 	keep     bool // the present transaction is wanted
 	layouts  map[uint64]*layout
 	unlogged bool     // some server enforces foreign keys without logging what that changes
@@ -101,7 +100,7 @@ func (g *gatherer) event(raw []byte) (more bool, err error) {
 		return false, nil
 	}
 	// Whether it is wanted is asked before its rows are decoded.
-	step, err := g.stream.event(raw)
+	step, err := g.stream.Next(raw)
 	if err != nil {
 		return false, err
 	}
@@ -112,15 +111,14 @@ func (g *gatherer) event(raw []byte) (more bool, err error) {
 			if step.Committed.After(g.changed.Latest) {
 				g.changed.Latest = step.Committed
 			}
-			g.unlogged = g.unlogged || step.oldestVersion < cascadesLogged
+			// MySQL 9.6 Release Notes: foreign keys are enforced by the SQL layer, which logs what they change in other tables.
+			g.unlogged = g.unlogged || !step.OldestVersion.AtLeast(9, 6, 0)
 		}
 		clear(g.layouts)
 	}
-	if g.stream.inside || step.Ends || step.Artificial {
-		if step.Artificial || g.keep {
-			if err := g.parse(raw); err != nil {
-				return false, err
-			}
+	if step.Artificial || g.keep {
+		if err := g.parse(raw); err != nil {
+			return false, err
 		}
 	}
 	return !step.Ends || !g.found.Contains(g.wanted), nil
@@ -135,9 +133,9 @@ func (g *gatherer) parse(raw []byte) error {
 }
 
 func (g *gatherer) take(e *replication.BinlogEvent) error {
-	switch event := e.Event.(type) {
+	switch parsed := e.Event.(type) {
 	case *replication.TransactionPayloadEvent:
-		for _, inner := range event.Events {
+		for _, inner := range parsed.Events {
 			if err := g.take(inner); err != nil {
 				return err
 			}
@@ -146,13 +144,13 @@ func (g *gatherer) take(e *replication.BinlogEvent) error {
 		images := g.pending[0]
 		g.pending = g.pending[1:]
 		if e.Header.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT {
-			g.cascades.noteUnknownUpdate(idOf(event.Table))
-			g.changed.For(idOf(event.Table)).ReadWhole("the binary log has parts of JSON documents (binlog_row_value_options='' helps)")
+			g.cascades.noteUnknownUpdate(idOf(parsed.Table))
+			g.changed.For(idOf(parsed.Table)).ReadWhole("the binary log has parts of JSON documents (binlog_row_value_options='' helps)")
 			return nil
 		}
-		return g.rows(event, images)
+		return g.rows(parsed, images)
 	case *replication.QueryEvent:
-		g.statement(string(event.Query), string(event.Schema))
+		g.statement(event.QueryOf(parsed))
 	case *replication.BeginLoadQueryEvent, *replication.ExecuteLoadQueryEvent, *replication.IntVarEvent:
 		g.changed.Whole = "the binary log has statements instead of rows (binlog_format=ROW helps)"
 	}
@@ -167,31 +165,36 @@ func (g *gatherer) take(e *replication.BinlogEvent) error {
 	return nil
 }
 
-func (g *gatherer) statement(statement, database string) {
-	trimmed := strings.ToUpper(strings.TrimSpace(statement))
-	if strings.HasPrefix(trimmed, "XA COMMIT") || strings.HasPrefix(trimmed, "XA ROLLBACK") || strings.HasPrefix(trimmed, "XA START") {
-		// What was prepared before the earlier snapshot is not in this log.
+func (g *gatherer) statement(q event.Query) {
+	switch {
+	case q.Text == "BEGIN": // nearly all of them
+		return
+	case begins(q, "XA"): // what was prepared before the earlier snapshot is not in this log
 		g.changed.Whole = "the binary log has distributed transactions (XA)"
 		return
 	}
-	r := reachOf(statement)
+	r := reachOf(q)
 	switch r {
 	case nothing:
 		return
 	case anything:
-		g.changed.Whole = "the binary log has a statement whose changes are not known: " + head(statement)
+		g.changed.Whole = "the binary log has a statement whose changes are not known: " + head(q)
 		return
 	}
 	clear(g.layouts)
-	for _, id := range tablesOf(statement, database, r, &g.schema) {
+	for _, id := range tablesOf(q, r, &g.schema) {
 		g.cascades.redefined[folded(id)] = true
-		g.changed.For(id).ReadWhole("it may have been changed by " + head(statement))
+		g.changed.For(id).ReadWhole("it may have been changed by " + head(q))
 	}
 }
 
 // head is the first words of a statement: no values, which may be secret.
-func head(statement string) string {
-	words := strings.Fields(statement)
+func head(q event.Query) string {
+	tokens := q.Head(2 * headTokens)
+	if at := slices.IndexFunc(tokens, func(t sqltext.Token) bool { return t.Kind == sqltext.Literal }); at >= 0 {
+		tokens = tokens[:at]
+	}
+	words := strings.Fields(sqltext.Join(tokens))
 	return strings.Join(words[:min(len(words), 3)], " ") + " …"
 }
 

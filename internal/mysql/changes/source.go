@@ -3,10 +3,8 @@ package changes
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"net"
 	"strings"
@@ -18,6 +16,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/go-mysql-org/go-mysql/server"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -188,6 +187,9 @@ func (s *source) beginFeed() (context.Context, context.CancelFunc) {
 	return ctx, cancel
 }
 
+// The source names itself, and a log file that does not exist.
+const sourceID, sourceFile = 0xfffffffe, "replay.000001"
+
 // feed gives the history to a stream, but for what the replica has.
 func (s *source) feed(ctx context.Context, stream *stream, has topology.GTIDSet) error {
 	add := func(raw []byte) error {
@@ -200,7 +202,7 @@ func (s *source) feed(ctx context.Context, stream *stream, has topology.GTIDSet)
 		s.sent.Add(int64(len(raw)))
 		return stream.send(raw)
 	}
-	if err := add(artificialRotate()); err != nil {
+	if err := add(event.ArtificialRotate(sourceID, sourceFile)); err != nil {
 		return nil // the source is closed
 	}
 	skip, omitting := false, omitter{omit: s.history.Omit}
@@ -243,20 +245,7 @@ func continued(format []byte) []byte {
 	}
 	// The event ends with the algorithm of its checksum, and that checksum.
 	if end := len(format) - replication.BinlogChecksumLength; end > created+4 && format[end-1] == byte(replication.BINLOG_CHECKSUM_ALG_CRC32) {
-		binary.LittleEndian.PutUint32(format[end:], crc32.ChecksumIEEE(format[:end]))
+		event.SetChecksum(format)
 	}
 	return format
-}
-
-// artificialRotate is the first event that a source sends: the name of its log file, here one that does not exist. Its
-// header has no time and no position, and is marked as artificial (MySQL source documentation, "Rotate_event").
-func artificialRotate() []byte {
-	const name = "replay.000001"
-	raw := make([]byte, replication.EventHeaderSize, replication.EventHeaderSize+8+len(name))
-	raw[4] = byte(replication.ROTATE_EVENT)
-	raw[5], raw[6], raw[7], raw[8] = 0xfe, 0xff, 0xff, 0xff // the number of this source, little endian
-	raw[9] = byte(cap(raw))
-	raw[17] = 0x20                            // LOG_EVENT_ARTIFICIAL_F
-	raw = append(raw, 4, 0, 0, 0, 0, 0, 0, 0) // the position of its first event
-	return append(raw, name...)
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -52,8 +54,7 @@ func (e *StoppedError) Passing() bool {
 // logged is what a transaction of the binary log does.
 type logged struct {
 	gtid      topology.GTIDSet
-	statement string // empty for one of rows alone
-	database  string // the statement's default one
+	statement event.Query // empty for one of rows alone
 	tables    []snapshot.TableID
 }
 
@@ -69,13 +70,13 @@ func (r *replay) find(ctx context.Context, has topology.GTIDSet, such func(logge
 		if e.Begins {
 			t = logged{gtid: e.GTID}
 		}
-		switch replication.EventType(e.Raw[4]) {
+		switch event.Type(e.Raw) {
 		case replication.FORMAT_DESCRIPTION_EVENT, replication.QUERY_EVENT, replication.TABLE_MAP_EVENT, replication.TRANSACTION_PAYLOAD_EVENT:
-			event, err := parser.Parse(e.Raw)
+			parsed, err := parser.Parse(e.Raw)
 			if err != nil {
 				return fmt.Errorf("transaction %s: %w", t.gtid, err)
 			}
-			t.add(event)
+			t.add(parsed)
 		}
 		if e.Ends && !has.Contains(t.gtid) && such(t) {
 			return errFound
@@ -89,17 +90,17 @@ func (r *replay) find(ctx context.Context, has topology.GTIDSet, such func(logge
 }
 
 func (t *logged) add(e *replication.BinlogEvent) {
-	switch event := e.Event.(type) {
+	switch parsed := e.Event.(type) {
 	case *replication.QueryEvent:
-		if query := string(event.Query); t.statement == "" && query != "BEGIN" && query != "COMMIT" {
-			t.statement, t.database = query, string(event.Schema)
+		if q := event.QueryOf(parsed); t.statement.Text == "" && !q.Delimits() {
+			t.statement = q
 		}
 	case *replication.TableMapEvent:
-		if id := (snapshot.TableID{Database: string(event.Schema), Name: string(event.Table)}); !slices.Contains(t.tables, id) {
+		if id := (snapshot.TableID{Database: string(parsed.Schema), Name: string(parsed.Table)}); !slices.Contains(t.tables, id) {
 			t.tables = append(t.tables, id)
 		}
 	case *replication.TransactionPayloadEvent:
-		for _, inner := range event.Events {
+		for _, inner := range parsed.Events {
 			t.add(inner)
 		}
 	}
@@ -124,8 +125,10 @@ var aroundReason = regexp.MustCompile(
 
 func stoppedAt(t logged, number int, message string) *StoppedError {
 	message = aroundReason.ReplaceAllString(message, "")
-	if number == 1064 && secrets.MatchString(t.statement) { // a syntax error quotes the statement
+	tokens, _ := t.statement.Tokens()
+	statement := sqltext.Join(tokens)
+	if number == 1064 && secrets.MatchString(statement) { // a syntax error quotes the statement
 		message = "this version does not know a part of the statement"
 	}
-	return &StoppedError{GTID: t.gtid.String(), Statement: shown(t.statement), Tables: t.tables, Number: number, Message: message}
+	return &StoppedError{GTID: t.gtid.String(), Statement: shown(statement), Tables: t.tables, Number: number, Message: message}
 }

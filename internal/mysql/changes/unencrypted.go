@@ -2,59 +2,41 @@ package changes
 
 import (
 	"bytes"
-	"encoding/binary"
-	"hash/crc32"
-	"regexp"
+	"strings"
 
-	"github.com/go-mysql-org/go-mysql/replication"
+	"github.com/failoverd/failoverd/internal/mysql/event"
 )
 
-var (
-	mayEncrypt = regexp.MustCompile(`(?i)^(?:CREATE|ALTER)\s+(?:TABLE|DATABASE|SCHEMA|TABLESPACE)\b`)
-	// clauses finds the option, and what may hide one that is none: quoted text, comments and brackets.
-	clauses = regexp.MustCompile(`(?is)\b(ENCRYPTION)\s*=?\s*['"]Y['"]|'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|/\*[^!].*?\*/|[()]|` + "`[^`]*`")
-)
-
-// The layout of a query event (MySQL source documentation, "Query_event"). The status variables follow its fixed part,
-// and default_table_encryption is the last of them.
-const (
-	queryFixed             = replication.EventHeaderSize + 13
-	queryDatabaseLengthAt  = replication.EventHeaderSize + 8
-	queryStatusLengthAt    = replication.EventHeaderSize + 11
-	defaultTableEncryption = 20
-)
+var mayEncrypt = []string{"CREATE TABLE", "ALTER TABLE", "CREATE DATABASE", "ALTER DATABASE", "CREATE SCHEMA", "ALTER SCHEMA",
+	"CREATE TABLESPACE", "ALTER TABLESPACE"}
 
 // withoutEncryption returns a copy of an event whose statement asks for encryption, changed so that it does not. It
 // returns nil for all other events.
 func withoutEncryption(raw []byte) []byte {
-	if len(raw) < queryFixed || replication.EventType(raw[4]) != replication.QUERY_EVENT {
+	q, ok := event.CutQuery(raw)
+	if !ok || q.Delimits() || !begins(q, mayEncrypt...) {
 		return nil
 	}
-	statusEnd := queryFixed + int(binary.LittleEndian.Uint16(raw[queryStatusLengthAt:]))
-	start := statusEnd + int(raw[queryDatabaseLengthAt]) + 1
-	if start >= len(raw) || bytes.HasPrefix(raw[start:], []byte("BEGIN")) || !mayEncrypt.MatchString(withoutComments(string(raw[start:]))) {
-		return nil
-	}
-	plain := bytes.Clone(raw)
-	depth := 0
-	for _, match := range clauses.FindAllSubmatchIndex(raw[start:], -1) {
-		switch first := raw[start+match[0]]; {
-		case first == '(':
-			depth++
-		case first == ')':
-			depth--
-		case match[2] >= 0 && depth == 0:
-			plain[start+match[1]-2] = 'N'
+	plain := event.EditQuery(raw, func(text []byte, vars event.StatusVars) {
+		vars.ClearDefaultEncryption()
+		tokens, _ := q.Tokens() // an option that is missed stops the replay, and changes no data
+		depth, isValue := 0, false
+		for _, t := range tokens {
+			switch {
+			case t.Is("SELECT"):
+				return
+			case t.Is("("):
+				depth++
+			case t.Is(")"):
+				depth--
+			case isValue && (strings.EqualFold(t.Text, `'Y'`) || strings.EqualFold(t.Text, `"Y"`)):
+				text[t.At+1] = 'N'
+			}
+			isValue = depth == 0 && t.Is("ENCRYPTION") || isValue && t.Is("=")
 		}
-	}
-	if bytes.HasSuffix(raw[queryFixed:statusEnd], []byte{defaultTableEncryption, 1}) {
-		plain[statusEnd-1] = 0
-	}
+	})
 	if bytes.Equal(plain, raw) {
 		return nil
-	}
-	if end := len(raw) - crc32.Size; crc32.ChecksumIEEE(raw[:end]) == binary.LittleEndian.Uint32(raw[end:]) {
-		binary.LittleEndian.PutUint32(plain[end:], crc32.ChecksumIEEE(plain[:end]))
 	}
 	return plain
 }

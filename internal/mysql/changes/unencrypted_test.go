@@ -7,11 +7,16 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/mysql/event"
 )
 
+const defaultTableEncryption = 20 // the code of that status variable
+
 func queryEvent(statement string, status ...byte) []byte {
-	raw := make([]byte, queryFixed)
-	raw[4], raw[queryDatabaseLengthAt], raw[queryStatusLengthAt] = byte(replication.QUERY_EVENT), 1, byte(len(status))
+	const databaseLengthAt, statusLengthAt, fixed = 27, 30, 32
+	raw := make([]byte, fixed)
+	raw[4], raw[databaseLengthAt], raw[statusLengthAt] = byte(replication.QUERY_EVENT), 1, byte(len(status))
 	raw = append(append(raw, status...), "d\x00"+statement...)
 	return binary.LittleEndian.AppendUint32(raw, crc32.ChecksumIEEE(raw))
 }
@@ -28,8 +33,9 @@ func TestStatementsLoseTheirEncryption(t *testing.T) {
 
 func TestNoPasswordIsShownOfAStatement(t *testing.T) {
 	const statement = "ALTER USER 'a'@'%' IDENTIFIED WITH 'plug' AS 'hash'"
-	e := stoppedAt(logged{statement: statement}, 1524, "Worker 1 failed executing transaction 'g' at source log replay.000001, "+
-		"end_log_pos 5; Error 'Plugin 'plug' is not loaded' on query. Default database: ''. Query: '"+statement+"'")
+	e := stoppedAt(logged{statement: event.Query{Text: statement}}, 1524,
+		"Worker 1 failed executing transaction 'g' at source log replay.000001, "+
+			"end_log_pos 5; Error 'Plugin 'plug' is not loaded' on query. Default database: ''. Query: '"+statement+"'")
 	assert.Equal(t, "ALTER USER 'a'@'%' IDENTIFIED WITH 'plug' …", e.Statement)
 	assert.Equal(t, "Error 'Plugin 'plug' is not loaded' on query. Default database: ''", e.Message)
 }

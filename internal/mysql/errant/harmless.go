@@ -6,9 +6,11 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"unicode/utf8"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -48,87 +50,59 @@ func Change(ctx context.Context, source Engines, set topology.GTIDSet) (what str
 type judge struct {
 	ctx    context.Context // of the one Change that this is part of
 	source Engines
+	stream event.Transactions
 	parser *replication.BinlogParser
 	wanted topology.GTIDSet
 	found  topology.GTIDSet
 
-	gtid  topology.GTIDSet // the present transaction
-	open  bool             // it is wanted and has not ended
-	group bool             // it began with BEGIN, so it ends with a commit
-	what  string
+	gtid topology.GTIDSet // the present transaction
+	open bool             // it is wanted and has not ended
+	what string
 }
 
 func (j *judge) event(raw []byte) (more bool, err error) {
-	e, err := j.parser.Parse(raw)
-	if err != nil {
-		return false, fmt.Errorf("binary log: %w", err)
-	}
-	switch event := e.Event.(type) {
-	case *replication.GTIDEvent:
-		err = j.begin(event)
-	case *replication.GtidTaggedLogEvent:
-		err = j.begin(&event.GTIDEvent)
-	default:
-		if j.open && !isArtificial(e.Header.EventType) && e.Header.EventType != replication.FORMAT_DESCRIPTION_EVENT {
-			err = j.weigh(e)
+	step, err := j.stream.Next(raw)
+	switch {
+	case err != nil:
+	case step.Begins:
+		if j.gtid, j.open = step.GTID, j.wanted.Contains(step.GTID); j.open {
+			j.found = j.found.Union(j.gtid)
 		}
+	case step.Format, j.open && !step.Artificial:
+		err = j.weigh(raw, step.Ends)
 	}
+	j.open = j.open && !step.Ends
 	return err == nil && j.what == "" && (j.open || !j.found.Contains(j.wanted)), err
-}
-
-func (j *judge) begin(event *replication.GTIDEvent) error {
-	next, err := event.GTIDNext()
-	if err != nil {
-		return err
-	}
-	if j.open {
-		j.what = fmt.Sprintf("%s has no end", j.gtid)
-		return nil
-	}
-	if j.gtid, err = topology.ParseGTIDSet(next.String()); err != nil {
-		return err
-	}
-	if j.open, j.group = j.wanted.Contains(j.gtid), false; j.open {
-		j.found = j.found.Union(j.gtid)
-	}
-	return nil
 }
 
 // weigh takes an event of a wanted transaction: one statement that is harmless by
 // itself, or nothing between BEGIN and COMMIT.
-func (j *judge) weigh(e *replication.BinlogEvent) error {
-	switch event := e.Event.(type) {
+func (j *judge) weigh(raw []byte, last bool) error {
+	e, err := j.parser.Parse(raw)
+	if err != nil {
+		return fmt.Errorf("binary log: %w", err)
+	}
+	switch parsed := e.Event.(type) {
+	case *replication.FormatDescriptionEvent, *replication.XIDEvent:
 	case *replication.QueryEvent:
-		query := string(event.Query)
-		switch {
-		case j.group && (query == "COMMIT" || query == "ROLLBACK"):
-			j.open = false
-		case j.group:
-			j.what = fmt.Sprintf("%s: %s", j.gtid, firstWords(query))
-		case query == "BEGIN":
-			j.group = true
-		default:
-			harmless, err := j.harmless(query)
-			if err != nil {
-				return err
-			}
-			j.open = false
-			if !harmless {
-				j.what = fmt.Sprintf("%s: %s", j.gtid, firstWords(query))
-			}
+		q := event.QueryOf(parsed)
+		harmless := q.Delimits()
+		if !harmless && last {
+			harmless, err = j.harmless(q)
 		}
-	case *replication.XIDEvent:
-		j.open = false
+		if !harmless { // two words tell what it is, and never a password
+			j.what = fmt.Sprintf("%s: %s", j.gtid, sqltext.Join(q.Head(2)))
+		}
 	case *replication.TableMapEvent:
-		j.what = fmt.Sprintf("%s: rows of %s.%s", j.gtid, event.Schema, event.Table)
+		j.what = fmt.Sprintf("%s: rows of %s.%s", j.gtid, parsed.Schema, parsed.Table)
 	default:
 		j.what = fmt.Sprintf("%s: an event of type %s", j.gtid, e.Header.EventType)
 	}
-	return nil
+	return err
 }
 
 const (
-	ident  = "(?:`(?:[^`]|``)*`|\"(?:[^\"]|\"\")*\"|[\\w$\\x80-\\x{10ffff}]+)"
+	ident  = `[\w$]+`
 	table  = ident + `(?: \. ` + ident + `)?`
 	tables = table + `(?: , ` + table + `)*`
 	quiet  = `(?:(?:NO_WRITE_TO_BINLOG|LOCAL) )?`
@@ -149,52 +123,38 @@ var harmlessSQL = sync.OnceValue(func() []*regexp.Regexp {
 
 // emptyingSQL is what a server writes when a MEMORY table is empty after a restart: a
 // DELETE before 8.0.22.
-var emptyingSQL = regexp.MustCompile(`^(?:TRUNCATE TABLE|DELETE FROM) (` + ident + `) \. (` + ident + `)$`)
+var emptyingSQL = regexp.MustCompile(`^(?:TRUNCATE TABLE|DELETE FROM) ` + ident + ` \. ` + ident + `$`)
 
-func (j *judge) harmless(query string) (bool, error) {
-	words, plain := wordsOf(query)
-	if !plain {
+func (j *judge) harmless(q event.Query) (bool, error) {
+	tokens, certain := q.Tokens()
+	if !certain {
 		return false, nil
 	}
+	words := wordsOf(tokens)
 	for _, one := range harmlessSQL() {
 		if one.MatchString(words) {
 			return true, nil
 		}
 	}
-	emptied := emptyingSQL.FindStringSubmatch(words)
-	if emptied == nil {
+	if !emptyingSQL.MatchString(words) {
 		return false, nil
 	}
-	engine, err := j.source.Engine(j.ctx, sqltext.Name(emptied[1]), sqltext.Name(emptied[2]))
+	engine, err := j.source.Engine(j.ctx, tokens[2].Name(), tokens[4].Name())
 	return engine == "MEMORY", err
 }
 
-var token = regexp.MustCompile("^(?s:(\\s+|--\\s.*?(?:\n|$)|--$|#.*?(?:\n|$)|/\\*[^!].*?\\*/)|(" + ident +
-	`|'(?:[^'\\]|''|\\.)*'|[.,()=]))`)
-
-// wordsOf is a statement without its comments, and with one blank between words and
-// signs. It is not plain when it holds anything else, such as a comment that is executed.
-func wordsOf(query string) (words string, plain bool) {
-	var out []string
-	for query != "" {
-		found := token.FindStringSubmatch(query)
-		if found == nil {
-			return "", false
+// wordsOf writes tokens with one blank between them. A name that can be no keyword is an underscore, and a string is a quote.
+func wordsOf(tokens []sqltext.Token) string {
+	words := make([]string, len(tokens))
+	for i, t := range tokens {
+		switch {
+		case t.Kind == sqltext.Literal:
+			words[i] = "'"
+		case t.Kind == sqltext.QuotedName, strings.ContainsFunc(t.Text, func(r rune) bool { return r >= utf8.RuneSelf }):
+			words[i] = "_"
+		default:
+			words[i] = t.Text
 		}
-		if found[2] != "" {
-			out = append(out, found[2])
-		}
-		query = query[len(found[0]):]
 	}
-	return strings.Join(out, " "), true
-}
-
-// firstWords tell what a statement is, and never a password.
-func firstWords(query string) string {
-	words, plain := wordsOf(query)
-	if !plain {
-		words = query
-	}
-	fields := strings.Fields(words)
-	return strings.Join(fields[:min(2, len(fields))], " ")
+	return strings.Join(words, " ")
 }

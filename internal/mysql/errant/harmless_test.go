@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/test/sqltest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -61,15 +62,36 @@ func TestStatements(t *testing.T) {
 	}
 }
 
+func TestCommentsChangeNoAnswer(t *testing.T) {
+	for _, statement := range []string{"FLUSH SLOW LOGS", "TRUNCATE TABLE `shop` . `sessions`", "OPTIMIZE TABLE a , b", "DROP TABLE t"} {
+		want := changeOf(t, set("1"), gtid(1), query("", statement))
+		for _, sql := range sqltest.Commented(statement, sqltest.Comments) {
+			assert.Equal(t, want, changeOf(t, set("1"), gtid(1), query("", sql)), sql)
+		}
+	}
+}
+
+func TestSavedSQLSurvivesComments(t *testing.T) {
+	rendered := func(sql string) string {
+		r := renderer{out: &parts{}}
+		require.NoError(t, r.query(&replication.EventHeader{}, &replication.QueryEvent{Query: []byte(sql)}))
+		return r.out.buffer.String()
+	}
+	for _, sql := range sqltest.Commented("ALTER USER a IDENTIFIED BY 'secret'", sqltest.Comments) {
+		assert.NotContains(t, rendered(sql), "secret")
+	}
+	assert.Equal(t, "TRUNCATE t -- why\n;\n", rendered("TRUNCATE t -- why"))
+}
+
 func TestTransactions(t *testing.T) {
 	flush, begin, commit := query("", "FLUSH STATUS"), query("", "BEGIN"), query("", "COMMIT")
 	assert.Empty(t, changeOf(t, set("1-2"), gtid(1), begin, commit, gtid(2), flush), "an empty one")
-	assert.Empty(t, changeOf(t, set("1-2"), gtid(1), begin, event(replication.XID_EVENT, make([]byte, 8)), gtid(2), flush))
+	assert.Empty(t, changeOf(t, set("1-2"), gtid(1), begin, rawEvent(replication.XID_EVENT, make([]byte, 8)), gtid(2), flush))
 	assert.Empty(t, changeOf(t, set("1:3"), gtid(1), flush, gtid(2), query("", "DROP TABLE t"), gtid(3), flush), "others are not asked about")
 	assert.Contains(t, changeOf(t, set("1-2"), gtid(1), flush, gtid(2), query("", "DROP TABLE t")), set("2").String()+": DROP TABLE")
 	assert.Contains(t, changeOf(t, set("1"), gtid(1), begin, query("shop", "INSERT INTO t VALUES (1)"), commit), "INSERT INTO")
 	assert.NotEmpty(t, changeOf(t, set("1-2"), gtid(1), flush), "the second is not there")
 	assert.NotEmpty(t, changeOf(t, set("1"), gtid(1), begin), "it has no end")
 	assert.NotEmpty(t, changeOf(t, set("4")), "it was never executed")
-	assert.NotEmpty(t, changeOf(t, set("1"), gtid(1), event(replication.INCIDENT_EVENT, make([]byte, 3))), "nobody knows what that is")
+	assert.NotEmpty(t, changeOf(t, set("1"), gtid(1), rawEvent(replication.INCIDENT_EVENT, make([]byte, 3))), "nobody knows what that is")
 }

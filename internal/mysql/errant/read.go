@@ -7,11 +7,13 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // reader picks the wanted transactions out of a binary log.
 type reader struct {
+	stream event.Transactions
 	parser *replication.BinlogParser
 	wanted topology.GTIDSet
 	found  topology.GTIDSet
@@ -20,9 +22,7 @@ type reader struct {
 
 	format  []byte // the format description that what follows needs
 	written []byte // the one that was written last
-	keep    bool   // the present transaction is wanted
-	open    bool   // and has not ended
-	group   bool   // it began with BEGIN, so it ends with a commit
+	open    bool   // the present transaction is wanted and has not ended
 }
 
 func newReader(wanted topology.GTIDSet, binlog *parts, sql *renderer) *reader {
@@ -34,61 +34,37 @@ func newReader(wanted topology.GTIDSet, binlog *parts, sql *renderer) *reader {
 
 // event takes one raw event and says whether more is needed.
 func (r *reader) event(raw []byte) (more bool, err error) {
-	e, err := r.parser.Parse(raw)
+	step, err := r.stream.Next(raw)
 	if err != nil {
-		return false, fmt.Errorf("binary log: %w", err)
+		return false, err
 	}
-	switch event := e.Event.(type) {
-	case *replication.FormatDescriptionEvent:
+	if step.Begins {
+		r.open = r.wanted.Contains(step.GTID) && !r.found.Contains(step.GTID)
+	}
+	if !step.Format && (step.Artificial || !r.open) {
+		return true, nil
+	}
+	e, err := r.parser.Parse(raw)
+	switch {
+	case err != nil:
+		return false, fmt.Errorf("binary log: %w", err)
+	case step.Format:
 		r.format = raw
 		return true, nil
-	case *replication.GTIDEvent:
-		err = r.begin(e.Header, event)
-	case *replication.GtidTaggedLogEvent:
-		err = r.begin(e.Header, &event.GTIDEvent)
+	case step.Begins:
+		err = r.begin(step, e.Header)
+	default:
+		err = r.render(e)
 	}
-	if err != nil || !r.keep || isArtificial(e.Header.EventType) {
-		return err == nil, err
+	if err == nil {
+		err = r.binlog.write(raw)
 	}
-	if err := r.binlog.write(raw); err != nil {
-		return false, err
-	}
-	if err := r.render(e); err != nil {
-		return false, err
-	}
-	if !r.open {
-		r.keep = false
-	}
-	return r.open || !r.found.Contains(r.wanted), nil
+	r.open = !step.Ends
+	return err == nil && (r.open || !r.found.Contains(r.wanted)), err
 }
 
-// isArtificial says whether the server made the event up for its reader.
-func isArtificial(t replication.EventType) bool {
-	switch t {
-	case replication.ROTATE_EVENT, replication.HEARTBEAT_EVENT, replication.HEARTBEAT_LOG_EVENT_V2,
-		replication.PREVIOUS_GTIDS_EVENT, replication.STOP_EVENT:
-		return true
-	}
-	return false
-}
-
-func (r *reader) begin(header *replication.EventHeader, event *replication.GTIDEvent) error {
-	next, err := event.GTIDNext()
-	if err != nil {
-		return err
-	}
-	gtid, err := topology.ParseGTIDSet(next.String())
-	if err != nil {
-		return err
-	}
-	if r.open {
-		return fmt.Errorf("transaction %s begins within another", gtid)
-	}
-	if r.keep = r.wanted.Contains(gtid) && !r.found.Contains(gtid); !r.keep {
-		return nil
-	}
-	r.open, r.group = true, false
-	r.found = r.found.Union(gtid)
+func (r *reader) begin(step event.Step, header *replication.EventHeader) (err error) {
+	r.found = r.found.Union(step.GTID)
 	if r.written == nil {
 		err = r.binlog.write(replication.BinLogFileHeader)
 	}
@@ -99,47 +75,29 @@ func (r *reader) begin(header *replication.EventHeader, event *replication.GTIDE
 	if err != nil {
 		return err
 	}
-	return r.sql.begin(gtid, event.OriginalCommitTime(), header.ServerID)
+	return r.sql.begin(step.GTID, step.Committed, header.ServerID)
 }
 
-// render writes an event as SQL and notices the end of its transaction.
+// render writes an event as SQL.
 func (r *reader) render(e *replication.BinlogEvent) error {
-	switch event := e.Event.(type) {
+	switch parsed := e.Event.(type) {
 	case *replication.TransactionPayloadEvent:
-		for _, inner := range event.Events {
+		for _, inner := range parsed.Events {
 			if err := r.render(inner); err != nil {
 				return err
 			}
 		}
 		return nil
 	case *replication.QueryEvent:
-		switch query := string(event.Query); {
-		case query == "BEGIN":
-			r.group = true
-			return r.sql.line("START TRANSACTION;")
-		case query == "COMMIT":
-			r.open = false
-			return r.sql.line("COMMIT;")
-		case query == "ROLLBACK":
-			r.open = false
-			return r.sql.line("ROLLBACK;")
-		default:
-			if isXAStart(query) {
-				r.group = true
-			}
-			r.open = r.group
-			return r.sql.query(e.Header, event)
-		}
+		return r.sql.query(e.Header, parsed)
 	case *replication.XIDEvent:
-		r.open = false
 		return r.sql.line("COMMIT;")
 	case *replication.RowsEvent:
-		return r.sql.rows(event)
-	case *replication.GTIDEvent, *replication.GtidTaggedLogEvent, *replication.TableMapEvent, *replication.RowsQueryEvent:
+		return r.sql.rows(parsed)
+	case *replication.TableMapEvent, *replication.RowsQueryEvent:
 		return nil
 	}
 	if e.Header.EventType == replication.XA_PREPARE_LOG_EVENT {
-		r.open = false
 		return r.sql.comment("prepared here: XA PREPARE")
 	}
 	return r.sql.comment("an event of type %s, in the binary log only", e.Header.EventType)

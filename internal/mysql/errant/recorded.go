@@ -3,12 +3,12 @@ package errant
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -29,7 +29,7 @@ func (r Recorded) Look(context.Context) (topology.Facts, error) {
 func (r Recorded) Columns(context.Context, string, string) ([]Column, error) { return nil, nil }
 
 // ReadBinlog implements Source.
-func (r Recorded) ReadBinlog(ctx context.Context, _ topology.GTIDSet, yield func(event []byte) (more bool, err error)) error {
+func (r Recorded) ReadBinlog(ctx context.Context, _ topology.GTIDSet, yield func(raw []byte) (more bool, err error)) error {
 	rest, ok := bytes.CutPrefix(r.Log, replication.BinLogFileHeader)
 	if !ok {
 		return errors.New("what the server sent is no binary log")
@@ -38,7 +38,7 @@ func (r Recorded) ReadBinlog(ctx context.Context, _ topology.GTIDSet, yield func
 		if len(rest) < replication.EventHeaderSize {
 			return errors.New("the binary log ends within an event")
 		}
-		size := int64(binary.LittleEndian.Uint32(rest[9:]))
+		size := event.Size(rest)
 		if size < replication.EventHeaderSize || size > int64(len(rest)) {
 			return fmt.Errorf("the binary log has an event of %d bytes, %d are left", size, len(rest))
 		}

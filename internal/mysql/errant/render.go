@@ -2,7 +2,6 @@ package errant
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -51,35 +51,40 @@ func (r *renderer) begin(gtid topology.GTIDSet, at time.Time, serverID uint32) e
 		at.UTC().Format("2006-01-02 15:04:05.000000"), serverID))
 }
 
-func isXAStart(query string) bool { return strings.HasPrefix(query, "XA START ") }
-
 // suppressUse marks a query that does not depend on its database, which it may
 // create or drop (LOG_EVENT_SUPPRESS_USE_F).
 const suppressUse = 0x8
 
 // query writes a statement as it was: DDL, mostly.
 func (r *renderer) query(header *replication.EventHeader, e *replication.QueryEvent) error {
-	r.tables = nil // they may be others now
-	query := string(e.Query)
-	if !utf8.ValidString(query) {
-		return r.comment("a statement that is no UTF-8: %x", query)
+	q := event.QueryOf(e)
+	if q.Delimits() {
+		return r.line(strings.Replace(q.Text, "BEGIN", "START TRANSACTION", 1) + ";")
 	}
-	words := strings.Fields(strings.ToUpper(query[:min(len(query), 80)]))
-	if len(words) > 1 && slices.Contains([]string{"CREATE USER", "ALTER USER", "SET PASSWORD"}, words[0]+" "+words[1]) {
-		return r.comment("%s %s: left out here, for it holds a password's hash", words[0], words[1])
+	r.tables = nil // they may be others now
+	head := q.Head(2)
+	for _, secret := range []string{"CREATE USER", "ALTER USER", "SET PASSWORD"} {
+		if sqltext.Begins(head, secret) {
+			return r.comment("%s: left out here, for it holds a password's hash", secret)
+		}
+	}
+	if !utf8.ValidString(q.Text) {
+		return r.comment("a statement that is no UTF-8: %x", q.Text)
 	}
 	// The form that CREATE TABLE ... SELECT is logged in; its rows follow.
-	query = strings.TrimSuffix(strings.TrimSpace(query), " START TRANSACTION")
+	query := strings.TrimSuffix(strings.TrimSpace(q.Text), " START TRANSACTION")
 	var b strings.Builder
 	if len(e.Schema) > 0 && header.Flags&suppressUse == 0 {
 		fmt.Fprintf(&b, "USE %s;\n", sqltext.Identifier(string(e.Schema)))
 	}
-	mode, known := modeOf(e.StatusVars)
+	mode, known := event.StatusVars(e.StatusVars).SQLMode()
 	if known {
 		fmt.Fprintf(&b, "SET sql_mode = %d;\n", mode)
 	}
 	if strings.Contains(query, ";") {
 		fmt.Fprintf(&b, "DELIMITER ;;\n%s\n;;\nDELIMITER ;\n", query)
+	} else if strings.Contains(query, "--") || strings.Contains(query, "#") { // a comment may take the rest of the line
+		b.WriteString(query + "\n;\n")
 	} else {
 		b.WriteString(query + ";\n")
 	}
@@ -87,18 +92,6 @@ func (r *renderer) query(header *replication.EventHeader, e *replication.QueryEv
 		b.WriteString("SET sql_mode = " + rowsMode + ";\n")
 	}
 	return r.out.write([]byte(b.String()))
-}
-
-// modeOf reads sql_mode from a query's status variables, of which the flags come
-// first and the mode second (MySQL source documentation, "Query_event").
-func modeOf(status []byte) (mode uint64, known bool) {
-	if len(status) >= 5 && status[0] == 0 {
-		status = status[5:]
-	}
-	if len(status) >= 9 && status[0] == 1 {
-		return binary.LittleEndian.Uint64(status[1:]), true
-	}
-	return 0, false
 }
 
 // rows writes each changed row as a statement.

@@ -43,8 +43,8 @@ func (f *fakeSource) ReadBinlog(_ context.Context, _ topology.GTIDSet, yield fun
 
 func (f *fakeSource) Columns(context.Context, string, string) ([]Column, error) { return nil, nil }
 
-// event is a raw event without a checksum.
-func event(t replication.EventType, body []byte) []byte {
+// rawEvent is an event without a checksum.
+func rawEvent(t replication.EventType, body []byte) []byte {
 	raw := make([]byte, replication.EventHeaderSize, replication.EventHeaderSize+len(body))
 	raw[4] = byte(t)
 	binary.LittleEndian.PutUint32(raw[5:], 1)
@@ -60,24 +60,24 @@ func format() []byte {
 	lengths := make([]byte, 42)
 	lengths[replication.TABLE_MAP_EVENT-1] = 8
 	body = append(body, lengths...)
-	return event(replication.FORMAT_DESCRIPTION_EVENT, append(body, byte(replication.BINLOG_CHECKSUM_ALG_OFF), 0, 0, 0, 0))
+	return rawEvent(replication.FORMAT_DESCRIPTION_EVENT, append(body, byte(replication.BINLOG_CHECKSUM_ALG_OFF), 0, 0, 0, 0))
 }
 
 func gtid(n int64) []byte {
 	body := make([]byte, 1+16+8)
 	body[16] = 0x0a
 	binary.LittleEndian.PutUint64(body[17:], uint64(n))
-	return event(replication.GTID_EVENT, body)
+	return rawEvent(replication.GTID_EVENT, body)
 }
 
 func query(schema, text string) []byte {
 	body := make([]byte, 13)
 	body[8] = byte(len(schema))
-	return event(replication.QUERY_EVENT, append(append(body, schema+"\x00"...), text...))
+	return rawEvent(replication.QUERY_EVENT, append(append(body, schema+"\x00"...), text...))
 }
 
 func logOf(statements int) [][]byte {
-	events := [][]byte{event(replication.ROTATE_EVENT, append(make([]byte, 8), "binlog.1"...)), format()}
+	events := [][]byte{rawEvent(replication.ROTATE_EVENT, append(make([]byte, 8), "binlog.1"...)), format()}
 	for n := 1; n <= statements; n++ {
 		events = append(events, gtid(int64(n)), query("shop", fmt.Sprintf("CREATE TABLE t%d (i INT)", n)))
 	}

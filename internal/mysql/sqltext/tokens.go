@@ -12,7 +12,8 @@ type Mode struct {
 	ANSIQuotes, NoBackslashEscapes bool
 	// OtherCharset says that the client's character set is not UTF-8.
 	OtherCharset bool
-	// Unknown says that neither sql_mode nor the character set is known. Whatever depends on them is unclear.
+	// Unknown says that neither sql_mode nor the character set is known. Double quotes then hold a name, and a backslash
+	// in quotes is unclear.
 	Unknown bool
 	// Strict makes unclear what only some servers or character sets read alike: a version comment for a MySQL after 8.0.26,
 	// a comment within another, a name that begins with $, and all beyond ASCII that is not UTF-8.
@@ -67,6 +68,18 @@ func Begins(tokens []Token, phrase string) bool {
 	return true
 }
 
+// Join writes tokens as they stood, with one space for white space and comments between them.
+func Join(tokens []Token) string {
+	var b strings.Builder
+	for i, t := range tokens {
+		if i > 0 && t.At > tokens[i-1].End() {
+			b.WriteByte(' ')
+		}
+		b.WriteString(t.Text)
+	}
+	return b.String()
+}
+
 // Tokens cuts a statement into tokens, without its comments. Where the server may have read it in another way, certain is false
 // and the tokens are the most likely reading.
 //
@@ -100,7 +113,10 @@ func Scan(sql string, mode Mode) iter.Seq[Token] {
 		for at := 0; at < len(sql); {
 			kind, length, certain := l.next(sql[at:])
 			text := sql[at : at+length]
-			if !(certain && l.readsAlike(kind, text)) && !yield(Token{Kind: Unclear, At: at}) || kind != skipped && !yield(Token{kind, text, at}) {
+			if certain = certain && l.readsAlike(kind, text); !certain && !yield(Token{Kind: Unclear, At: at}) {
+				return
+			}
+			if kind != skipped && !yield(Token{kind, text, at}) {
 				return
 			}
 			at += length
@@ -137,20 +153,22 @@ func (l *lexer) next(sql string) (kind Kind, length int, certain bool) {
 		version := leadingDigits(sql[3:])
 		length = 3 + len(version)
 		sixDigits := len(version) == 6 && length < len(sql) && isSpace(sql[length])
-		certain = !l.versioned && (version == "" || len(version) == 5 && version <= oldestVersion || !l.Strict && (len(version) == 5 || sixDigits))
+		everywhere := version == "" || len(version) == 5 && version <= oldestVersion
+		certain = !l.versioned && (everywhere || !l.Strict && (len(version) == 5 || sixDigits))
 		l.versioned = true
 		return skipped, length, certain
 	case strings.HasPrefix(sql, "/*"):
 		text, rest, closed := strings.Cut(sql[2:], "*/")
 		// A version comment that was not executed has a space for its !, and may have another comment within.
 		mayNest := l.Strict || text != "" && len(leadingDigits(text[1:])) >= len(oldestVersion)
-		return skipped, len(sql) - len(rest), closed && !(mayNest && strings.Contains(text+"*", "/*")) && !(l.Strict && l.versioned)
-	case c == '`', c == '"' && l.ANSIQuotes:
-		length, certain = l.quoted(sql, false)
+		nested := mayNest && strings.Contains(text+"*", "/*") || l.Strict && l.versioned
+		return skipped, len(sql) - len(rest), closed && !nested
+	case c == '`', c == '"' && (l.ANSIQuotes || l.Unknown):
+		length, certain = quoted(sql, false)
 		return QuotedName, length, certain
 	case c == '\'', c == '"':
-		length, certain = l.quoted(sql, !l.NoBackslashEscapes)
-		return Literal, length, certain && !(l.Unknown && (c == '"' || strings.Contains(sql[:length], `\`)))
+		length, certain = quoted(sql, !l.NoBackslashEscapes)
+		return Literal, length, certain
 	case inWord(c):
 		for length < len(sql) && inWord(sql[length]) {
 			length++
@@ -161,7 +179,7 @@ func (l *lexer) next(sql string) (kind Kind, length int, certain bool) {
 }
 
 // quoted measures the string or name that sql begins with. One without an end takes all the rest.
-func (l *lexer) quoted(sql string, escapes bool) (length int, closed bool) {
+func quoted(sql string, escapes bool) (length int, closed bool) {
 	for i, quote := 1, sql[0]; i < len(sql); i++ {
 		switch {
 		case sql[i] == '\\' && escapes, sql[i] == quote && i+1 < len(sql) && sql[i+1] == quote:
@@ -173,14 +191,18 @@ func (l *lexer) quoted(sql string, escapes bool) (length int, closed bool) {
 	return len(sql), false
 }
 
-// readsAlike reports whether a token ends at the same place in every character set that the client may have had. In latin1,
+// readsAlike reports whether a token ends at the same place in every mode that the session may have had. In latin1,
 // 0xA0 is a space. In sjis, gbk and big5, the second byte of a character can be that of a backslash or a backtick.
 func (l *lexer) readsAlike(kind Kind, text string) bool {
 	if !l.OtherCharset && !l.Unknown {
 		return true
 	}
+	if l.Unknown && kind != skipped && strings.Contains(text, `\`) {
+		return false
+	}
 	for i := range len(text) {
-		if text[i] >= utf8.RuneSelf && (l.Strict || kind == Word || kind != skipped && i+1 < len(text) && (text[i+1] == '\\' || text[i+1] == '`')) {
+		hidesNext := kind != skipped && i+1 < len(text) && (text[i+1] == '\\' || text[i+1] == '`')
+		if text[i] >= utf8.RuneSelf && (l.Strict || kind == Word || hidesNext) {
 			return false
 		}
 	}

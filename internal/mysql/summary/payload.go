@@ -2,7 +2,6 @@ package summary
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +9,8 @@ import (
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/failoverd/failoverd/internal/mysql/event"
 )
 
 // The fields before a compressed transaction (MySQL source documentation, "Transaction_payload_event").
@@ -32,8 +33,7 @@ func (r *Reader) unpack(body []byte) error {
 			return nil
 		}
 		if err == nil {
-			const sizeAt = 9
-			_, err = io.CopyN(&r.unpacked, events, int64(binary.LittleEndian.Uint32(r.unpacked.Bytes()[sizeAt:]))-n)
+			_, err = io.CopyN(&r.unpacked, events, event.Size(r.unpacked.Bytes())-n)
 		}
 		if err != nil {
 			return fmt.Errorf("compressed events: %w", err)

@@ -4,7 +4,6 @@ package summary
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/failoverd/failoverd/internal/mysql/changes"
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
@@ -92,16 +92,12 @@ func (r *Reader) newParser() *replication.BinlogParser {
 	return p
 }
 
-// loadFields is what the event of LOAD DATA has beyond that of other statements: a file's number, two places and a flag.
-const loadFields = 13
-
 // take adds an event to the open transaction.
 func (r *Reader) take(p *replication.BinlogParser, raw []byte, checksum int) error {
 	if len(raw) < replication.EventHeaderSize+checksum {
 		return fmt.Errorf("an event of %d bytes", len(raw))
 	}
-	body := raw[replication.EventHeaderSize : len(raw)-checksum]
-	switch kind := replication.EventType(raw[4]); kind {
+	switch event.Type(raw) {
 	case replication.TABLE_MAP_EVENT:
 		_, err := parse(p, bytes.Clone(raw)) // the parser keeps it
 		return err
@@ -111,12 +107,10 @@ func (r *Reader) take(p *replication.BinlogParser, raw []byte, checksum int) err
 		return r.rows(p, raw, search.Update)
 	case replication.DELETE_ROWS_EVENTv1, replication.DELETE_ROWS_EVENTv2:
 		return r.rows(p, raw, search.Delete)
-	case replication.QUERY_EVENT:
-		return r.query(body, 0)
-	case replication.EXECUTE_LOAD_QUERY_EVENT:
-		return r.query(body, loadFields)
+	case replication.QUERY_EVENT, replication.EXECUTE_LOAD_QUERY_EVENT:
+		return r.query(raw)
 	case replication.TRANSACTION_PAYLOAD_EVENT:
-		return r.unpack(body)
+		return r.unpack(raw[replication.EventHeaderSize : len(raw)-checksum])
 	case replication.INCIDENT_EVENT:
 		r.add(search.Change{Kind: search.Other, Statement: "incident: the server could not log some changes"})
 	}
@@ -141,43 +135,25 @@ func (r *Reader) rows(p *replication.BinlogParser, raw []byte, kind search.Kind)
 	}
 	e := parsed.(*replication.RowsEvent)
 	c := search.Change{Kind: kind, Database: string(e.Table.Schema), Table: string(e.Table.Table), Destroys: kind != search.Insert}
-	if c.Rows, err = changes.CountRows(e, r.images, replication.EventType(raw[4]) == replication.PARTIAL_UPDATE_ROWS_EVENT); err != nil {
+	if c.Rows, err = changes.CountRows(e, r.images, event.Type(raw) == replication.PARTIAL_UPDATE_ROWS_EVENT); err != nil {
 		c.Rows, c.Statement = 0, "(its rows could not be counted)" // the table is known, and the mistake may come later
 	}
 	r.add(c)
 	return nil
 }
 
-// query reads the event of a statement (MySQL source documentation, "Query_event"). more is the size of further fixed fields.
-func (r *Reader) query(body []byte, more int) error {
-	const fixed, databaseSizeAt, variablesSizeAt = 13, 8, 11
-	if len(body) < fixed+more {
+func (r *Reader) query(raw []byte) error {
+	q, ok := event.CutQuery(raw)
+	if !ok {
 		return errors.New("a statement's event is cut off")
 	}
-	databaseAt := fixed + more + int(binary.LittleEndian.Uint16(body[variablesSizeAt:]))
-	textAt := databaseAt + int(body[databaseSizeAt]) + 1
-	if len(body) < textAt {
-		return errors.New("a statement's event is cut off")
-	}
-	if string(body[textAt:]) == "BEGIN" { // nearly all of them
+	if q.Delimits() { // nearly all of them
 		return nil
 	}
-	for _, c := range describe(body[textAt:], string(body[databaseAt:textAt-1]), sqlModeOf(body[fixed+more:databaseAt])) {
+	for _, c := range describe(q) {
 		r.add(c)
 	}
 	return nil
-}
-
-// sqlModeOf reads sql_mode from an event's status variables. The server writes it second, after four bytes of flags.
-func sqlModeOf(variables []byte) sqlMode {
-	const flagsCode, modeCode = 0, 1
-	if len(variables) >= 5 && variables[0] == flagsCode {
-		variables = variables[5:]
-	}
-	if len(variables) < 9 || variables[0] != modeCode {
-		return 0
-	}
-	return sqlMode(binary.LittleEndian.Uint64(variables[1:]))
 }
 
 // add joins a change with an earlier one of the same table and kind.

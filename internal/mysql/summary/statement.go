@@ -1,18 +1,30 @@
 package summary
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
 
-// describe says what a statement of the binary log did. database is the session's default. The server has accepted the
-// statement, so only as much of the grammar is read as leads to the names.
-func describe(sql []byte, database string, mode sqlMode) []search.Change {
-	s := &statement{tokens: tokenize(sql, mode), database: database}
-	if len(s.tokens) == 0 || s.peek(0).is("BEGIN", "COMMIT", "ROLLBACK", "SAVEPOINT", "RELEASE") ||
-		s.peek(0).is("XA") && s.peek(1).is("START", "END") {
+// maxTokens bounds the memory for a statement with megabytes of values. It is more than a table's 4,096 columns need.
+const maxTokens = 100_000
+
+// describe says what a statement of the binary log did. The server has accepted the statement, so only as much of the grammar
+// is read as leads to the names.
+func describe(q event.Query) []search.Change {
+	s := &statement{database: q.Database}
+	for t := range sqltext.Scan(q.Text, q.Mode) {
+		if t.Kind == sqltext.Unclear {
+			s.unclear = true
+		} else if s.tokens = append(s.tokens, t); len(s.tokens) == maxTokens {
+			break
+		}
+	}
+	if len(s.tokens) == 0 || s.peek(0).Is("BEGIN", "COMMIT", "ROLLBACK", "SAVEPOINT", "RELEASE") ||
+		s.peek(0).Is("XA") && s.peek(1).Is("START", "END") {
 		return nil
 	}
 	kind := s.read()
@@ -28,22 +40,23 @@ func describe(sql []byte, database string, mode sqlMode) []search.Change {
 
 // statement is a statement that is being read, and the tables that it was found to change.
 type statement struct {
-	tokens   []token
+	tokens   []sqltext.Token
+	unclear  bool // the server may have read other tokens
 	at       int
 	database string
 	changes  []search.Change
 }
 
-func (s *statement) peek(ahead int) token {
+func (s *statement) peek(ahead int) sqltext.Token {
 	if s.at+ahead >= len(s.tokens) {
-		return token{}
+		return sqltext.Token{}
 	}
 	return s.tokens[s.at+ahead]
 }
 
 // accept steps over the next token if it is one of these.
 func (s *statement) accept(words ...string) bool {
-	found := s.peek(0).is(words...)
+	found := s.peek(0).Is(words...)
 	if found {
 		s.at++
 	}
@@ -59,11 +72,11 @@ func (s *statement) skip(words ...string) {
 func (s *statement) seek(words ...string) bool {
 	for depth := 0; s.at < len(s.tokens); s.at++ {
 		switch t := s.peek(0); {
-		case t.is("("):
+		case t.Is("("):
 			depth++
-		case t.is(")"):
+		case t.Is(")"):
 			depth--
-		case depth <= 0 && t.is(words...) && (s.at == 0 || !s.tokens[s.at-1].is(".", "@")):
+		case depth <= 0 && t.Is(words...) && (s.at == 0 || !s.tokens[s.at-1].Is(".", "@")):
 			return true
 		}
 	}
@@ -76,10 +89,7 @@ func (s *statement) past(words ...string) bool { return s.seek(words...) && s.ac
 func (s *statement) identifier() string {
 	t := s.peek(0)
 	s.at++
-	if t.kind == quotedName && len(t.text) > 1 {
-		return sqltext.Name(t.text)
-	}
-	return t.text
+	return decode(cmp.Or(t.Name(), t.Text))
 }
 
 // name reads a name that may have its database before it.
@@ -121,10 +131,10 @@ func (s *statement) read() search.Kind {
 		return search.Truncate
 	case s.accept("RENAME"):
 		return s.rename()
-	case s.accept("GRANT", "REVOKE"), s.peek(0).is("SET") && s.peek(1).is("PASSWORD", "DEFAULT"):
+	case s.accept("GRANT", "REVOKE"), s.peek(0).Is("SET") && s.peek(1).Is("PASSWORD", "DEFAULT"):
 		return search.Account
-	case s.peek(0).is("INSERT", "REPLACE"):
-		replaces := s.peek(0).is("REPLACE")
+	case s.peek(0).Is("INSERT", "REPLACE"):
+		replaces := s.peek(0).Is("REPLACE")
 		s.at++
 		s.skip("LOW_PRIORITY", "DELAYED", "HIGH_PRIORITY", "IGNORE", "INTO")
 		s.table(replaces)
@@ -141,7 +151,7 @@ func (s *statement) read() search.Kind {
 		return search.Update
 	case s.accept("DELETE"):
 		s.past("FROM")
-		if from := s.at; !s.past("USING") || s.peek(0).is("(") { // a list in parentheses is that of a join's columns
+		if from := s.at; !s.past("USING") || s.peek(0).Is("(") { // a list in parentheses is that of a join's columns
 			s.at = from
 		}
 		s.joined("WHERE", "ORDER", "LIMIT")
@@ -157,7 +167,7 @@ func (s *statement) read() search.Kind {
 func (s *statement) joined(until ...string) {
 	for more := true; more; more = s.seek(append(until, ",", "JOIN", "STRAIGHT_JOIN")...) && s.accept(",", "JOIN", "STRAIGHT_JOIN") {
 		from := s.at
-		if s.skip("(", "LATERAL"); s.peek(0).is("SELECT", "WITH", "VALUES", "JSON_TABLE") {
+		if s.skip("(", "LATERAL"); s.peek(0).Is("SELECT", "WITH", "VALUES", "JSON_TABLE") {
 			s.at = from
 			continue
 		}
@@ -196,24 +206,24 @@ func (s *statement) definition(kind search.Kind) search.Kind {
 	s.at++
 	s.skip("IF", "NOT", "EXISTS")
 	switch {
-	case noun.is("DATABASE", "SCHEMA"):
+	case noun.Is("DATABASE", "SCHEMA"):
 		database := s.database
-		if kind != search.Alter || !s.peek(0).is("DEFAULT", "CHARACTER", "CHARSET", "COLLATE", "ENCRYPTION", "READ") {
+		if kind != search.Alter || !s.peek(0).Is("DEFAULT", "CHARACTER", "CHARSET", "COLLATE", "ENCRYPTION", "READ") {
 			database = s.identifier()
 		}
 		s.changes = append(s.changes, search.Change{Database: database, Destroys: kind == search.Drop})
-	case noun.is("INDEX"):
+	case noun.Is("INDEX"):
 		s.past("ON")
 		s.table(false)
 		return search.Alter
-	case noun.is("VIEW"):
+	case noun.Is("VIEW"):
 		s.tables(false)
-	case noun.is("TABLE", "TABLES") && kind == search.Alter:
+	case noun.Is("TABLE", "TABLES") && kind == search.Alter:
 		return s.alterTable()
-	case noun.is("TABLE", "TABLES"):
+	case noun.Is("TABLE", "TABLES"):
 		s.tables(kind == search.Drop && !temporary)
 	default:
-		s.program(noun.is("TRIGGER") && kind == search.Create)
+		s.program(noun.Is("TRIGGER") && kind == search.Create)
 	}
 	return kind
 }
@@ -228,7 +238,7 @@ func (s *statement) program(onTable bool) {
 		s.changes = append(s.changes, search.Change{Database: database})
 	}
 	if s.at < len(s.tokens) {
-		s.tokens = append(s.tokens[:s.at], token{sign, "…", true})
+		s.tokens = append(s.tokens[:s.at], sqltext.Token{Kind: sqltext.Sign, Text: "…", At: s.peek(0).At + 1})
 	}
 }
 
@@ -238,18 +248,19 @@ func (s *statement) alterTable() search.Kind {
 	if s.table(false); len(s.changes) == 0 {
 		return kind
 	}
+	s.changes[0].Destroys = s.unclear
 	for s.seek("DROP", "TRUNCATE", "RENAME", "EXCHANGE", "MODIFY", "CHANGE", "CONVERT", "DISCARD") {
 		clause := s.peek(0)
 		s.at++
 		switch {
-		case clause.is("DROP") && s.peek(0).is("INDEX", "KEY", "PRIMARY", "FOREIGN", "CHECK", "CONSTRAINT", "DEFAULT"),
-			clause.is("RENAME") && s.peek(0).is("INDEX", "KEY", "COLUMN"):
+		case clause.Is("DROP") && s.peek(0).Is("INDEX", "KEY", "PRIMARY", "FOREIGN", "CHECK", "CONSTRAINT", "DEFAULT"),
+			clause.Is("RENAME") && s.peek(0).Is("INDEX", "KEY", "COLUMN"):
 			continue
-		case clause.is("RENAME"):
+		case clause.Is("RENAME"):
 			s.accept("TO", "AS")
 			s.table(false)
 			kind = search.Rename
-		case clause.is("EXCHANGE") && s.past("TABLE"):
+		case clause.Is("EXCHANGE") && s.past("TABLE"):
 			s.table(true)
 		}
 		s.changes[0].Destroys = true

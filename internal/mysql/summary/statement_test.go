@@ -1,18 +1,21 @@
 package summary
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/mysql/event"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/test/sqltest"
 )
 
 // brief is the kind and the names of a statement's changes, with ! after what it destroys.
-func brief(sql string, mode sqlMode) string {
+func brief(sql string, mode sqltext.Mode) string {
 	var words []string
-	for _, c := range describe([]byte(sql), "shop", mode) {
+	for _, c := range describe(event.Query{Text: sql, Database: "shop", Mode: mode}) {
 		if len(words) == 0 {
 			words = append(words, string(c.Kind))
 		}
@@ -53,10 +56,20 @@ func TestStatementsNameTheirTables(t *testing.T) {
 		"FLUSH PRIVILEGES":                                                                     "other",
 		"SAVEPOINT `a`":                                                                        "",
 	} {
-		assert.Equal(t, want, brief(sql, 0), sql)
+		assert.Equal(t, want, brief(sql, sqltext.Mode{}), sql)
 	}
-	assert.Equal(t, `truncate shop.a"b!`, brief(`TRUNCATE "a""b"`, ansiQuotes))
-	assert.Equal(t, "alter shop.a!", brief(`ALTER TABLE a COMMENT '\', DROP y`, noBackslashEscapes))
+	assert.Equal(t, `truncate shop.a"b!`, brief(`TRUNCATE "a""b"`, sqltext.Mode{ANSIQuotes: true}))
+	assert.Equal(t, "alter shop.a!", brief(`ALTER TABLE a COMMENT '\', DROP y`, sqltext.Mode{NoBackslashEscapes: true}))
+	assert.Equal(t, "alter shop.a!", brief("ALTER TABLE a COMMENT '\x95\\', DROP y", sqltext.Mode{OtherCharset: true}), "sjis")
+}
+
+func TestCommentsChangeNoAnswer(t *testing.T) {
+	for _, statement := range []string{"ALTER TABLE crm . a ADD x INT , DROP y", "RENAME TABLE a TO b", "DROP TEMPORARY TABLE IF EXISTS t",
+		"SET PASSWORD FOR a = 'SECRET'", "ALTER USER a IDENTIFIED BY 'SECRET'", "CREATE TRIGGER g AFTER DELETE ON a FOR EACH ROW DO 1"} {
+		for _, sql := range sqltest.Commented(statement, sqltest.Comments) {
+			assert.Equal(t, describe(event.Query{Text: statement}), describe(event.Query{Text: sql}), sql)
+		}
+	}
 }
 
 func TestSecretsAreNotShown(t *testing.T) {
@@ -73,12 +86,12 @@ func TestSecretsAreNotShown(t *testing.T) {
 
 		"UPDATE u SET a = 'SECRET', b = 0x5EC\n WHERE id = 7": "UPDATE u SET a = ?, b = ? WHERE id = 7",
 	} {
-		assert.Equal(t, want, describe([]byte(sql), "shop", 0)[0].Statement)
+		assert.Equal(t, want, describe(event.Query{Text: sql, Database: "shop"})[0].Statement)
 	}
 }
 
 func TestALongStatementIsCut(t *testing.T) {
-	changes := describe(fmt.Appendf(nil, "INSERT INTO a VALUES %s(1)", strings.Repeat("(1),", 100_000)), "shop", 0)
+	changes := describe(event.Query{Text: "INSERT INTO a VALUES " + strings.Repeat("(1),", 100_000) + "(1)", Database: "shop"})
 	require.Len(t, changes, 1)
 	assert.Less(t, len(changes[0].Statement), maxText+10)
 }
@@ -88,7 +101,7 @@ func FuzzDescribe(f *testing.F) {
 		f.Add([]byte(sql))
 	}
 	f.Fuzz(func(t *testing.T, sql []byte) {
-		for _, c := range describe(sql, "shop", 0) {
+		for _, c := range describe(event.Query{Text: string(sql), Database: "shop"}) {
 			assert.NotEmpty(t, c.Kind)
 		}
 	})

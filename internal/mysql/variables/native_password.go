@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // NativeSupport says whether a server takes accounts with mysql_native_password. MySQL 8.0 does, 8.4 does with an option, and 9.0
@@ -43,7 +44,7 @@ func (n NativeSupport) Remedy() string {
 
 // HadNativePassword reports whether the source of a snapshot could create such accounts. source holds what the snapshot recorded.
 func HadNativePassword(source map[string]string) bool {
-	return source[NativePassword] == "ON" || strings.HasPrefix(source["version"], "8.0.")
+	return source[NativePassword] == "ON" || topology.SeriesOf(source["version"]) == topology.Series{Major: 8}
 }
 
 // NativeAccounts returns the accounts, as user@host, to which a statement gives mysql_native_password. The server names the

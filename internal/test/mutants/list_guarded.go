@@ -13,7 +13,7 @@ var guarded = []Mutant{
 			"case on == 0:"}},
 		Kill: []string{"./internal/rewind", "-short"}},
 	{Name: "rewind-skips-version-comments", Breaks: "The text of a version comment counts.",
-		Edits: []Edit{{"internal/rewind/tokens.go",
+		Edits: []Edit{{"internal/mysql/sqltext/tokens.go",
 			"case strings.HasPrefix(sql, \"/*!\"):",
 			"case strings.HasPrefix(sql, \"/*!!\"):"}},
 		Kill: []string{"./internal/rewind", "-short"}},

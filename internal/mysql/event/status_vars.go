@@ -1,9 +1,16 @@
-package rewind
+package event
 
-import "encoding/binary"
+import (
+	"encoding/binary"
 
-// The status variables of a query event that come before or at the number of its transaction (MySQL source
-// documentation, "Query_event"). A length of -1 is told by the bytes that follow.
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+)
+
+// StatusVars are the status variables of a query event: the state of the session that sent the statement.
+type StatusVars []byte
+
+// statusLengths are the lengths of the variables by their codes (MySQL source documentation, "Query_event"). A length of -1
+// is told by the bytes that follow.
 var statusLengths = map[byte]int{
 	0:      4,  // flags
 	1:      8,  // sql_mode
@@ -29,35 +36,47 @@ const (
 	sqlMode       = 1
 	characterSets = 4 // the client's comes first, as the number of a collation
 	// ddlXid is the variable of a data definition that the engine commits together with the binary log.
-	ddlXid = 17
+	ddlXid                 = 17
+	defaultTableEncryption = 20
 )
 
-// loggedWithXid says that InnoDB rolls its part of the statement back when the binary log does not have it.
-func loggedWithXid(vars []byte) bool {
-	xid := statusVar(vars, ddlXid)
+// HasXid reports whether InnoDB rolls its part of the statement back when the binary log does not have it.
+func (v StatusVars) HasXid() bool {
+	xid := v.value(ddlXid)
 	return xid != nil && binary.LittleEndian.Uint64(xid) != 0
 }
 
-// dialectOf is that of the session which sent the statement.
-func dialectOf(vars []byte) (dialect, error) {
-	const ansiQuotes, noBackslashEscapes = 1 << 2, 1 << 20
-	mode, sets := statusVar(vars, sqlMode), statusVar(vars, characterSets)
-	if mode == nil || sets == nil {
-		return dialect{}, errUnclear
+// SQLMode is sql_mode as a number.
+func (v StatusVars) SQLMode() (bits uint64, known bool) {
+	if mode := v.value(sqlMode); mode != nil {
+		return binary.LittleEndian.Uint64(mode), true
 	}
-	bits := binary.LittleEndian.Uint64(mode)
-	return dialect{ansiQuotes: bits&ansiQuotes != 0, noBackslashEscapes: bits&noBackslashEscapes != 0,
-		utf8: isUTF8(binary.LittleEndian.Uint16(sets))}, nil
+	return 0, false
 }
+
+// Mode is how the server read the statement.
+func (v StatusVars) Mode() sqltext.Mode {
+	const ansiQuotes, noBackslashEscapes = 1 << 2, 1 << 20 // MySQL source, system_variables.h
+	bits, known := v.SQLMode()
+	sets := v.value(characterSets)
+	if !known || sets == nil {
+		return sqltext.Mode{Unknown: true}
+	}
+	return sqltext.Mode{ANSIQuotes: bits&ansiQuotes != 0, NoBackslashEscapes: bits&noBackslashEscapes != 0,
+		OtherCharset: !isUTF8(binary.LittleEndian.Uint16(sets))}
+}
+
+// ClearDefaultEncryption sets default_table_encryption to OFF, in place.
+func (v StatusVars) ClearDefaultEncryption() { clear(v.value(defaultTableEncryption)) }
 
 // isUTF8 knows the collations of utf8mb3 and utf8mb4 by their IDs in information_schema.COLLATIONS.
 func isUTF8(id uint16) bool {
 	return id == 33 || id == 45 || id == 46 || id == 76 || id == 83 || 192 <= id && id <= 247 || 255 <= id && id <= 323
 }
 
-// statusVar is the value of one variable; nil when it is not there, or comes after one that is not known.
-func statusVar(vars []byte, wanted byte) []byte {
-	for len(vars) > 1 {
+// value is the value of one variable; nil when it is not there, or comes after one that is not known.
+func (v StatusVars) value(wanted byte) []byte {
+	for vars := v; len(vars) > 1; {
 		code, rest := vars[0], vars[1:]
 		length, known := statusLengths[code]
 		if length < 0 {

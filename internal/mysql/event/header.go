@@ -1,0 +1,53 @@
+// Package event reads the events of a binary log: their type, their statement, and where transactions begin and end.
+package event
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+)
+
+// The places in an event's header (MySQL source documentation, "Binlog Event Header").
+const (
+	typeAt     = 4
+	serverAt   = 5
+	sizeAt     = 9
+	PositionAt = 13
+	FlagsAt    = 17
+)
+
+// Type is the type of an event. It is UNKNOWN_EVENT for what is shorter than a header.
+func Type(raw []byte) replication.EventType {
+	if len(raw) < replication.EventHeaderSize {
+		return replication.UNKNOWN_EVENT
+	}
+	return replication.EventType(raw[typeAt])
+}
+
+// Size is the bytes of the event that has this header, with the header and the checksum.
+func Size(header []byte) int64 { return int64(binary.LittleEndian.Uint32(header[sizeAt:])) }
+
+// HasChecksum reports whether an event ends with its CRC-32, as it does unless binlog_checksum is NONE.
+func HasChecksum(raw []byte) bool {
+	end := len(raw) - crc32.Size
+	return end >= replication.EventHeaderSize && crc32.ChecksumIEEE(raw[:end]) == binary.LittleEndian.Uint32(raw[end:])
+}
+
+// SetChecksum writes the CRC-32 of a changed event over its last bytes.
+func SetChecksum(raw []byte) {
+	end := len(raw) - crc32.Size
+	binary.LittleEndian.PutUint32(raw[end:], crc32.ChecksumIEEE(raw[:end]))
+}
+
+// ArtificialRotate is the first event that a source sends: the name of its log file. Its header has no time and no position
+// (MySQL source documentation, "Rotate_event").
+func ArtificialRotate(serverID uint32, file string) []byte {
+	raw := binary.LittleEndian.AppendUint64(make([]byte, replication.EventHeaderSize), uint64(len(replication.BinLogFileHeader)))
+	raw = append(raw, file...)
+	raw[typeAt] = byte(replication.ROTATE_EVENT)
+	binary.LittleEndian.PutUint32(raw[serverAt:], serverID)
+	binary.LittleEndian.PutUint32(raw[sizeAt:], uint32(len(raw)))
+	binary.LittleEndian.PutUint16(raw[FlagsAt:], replication.LOG_EVENT_ARTIFICIAL_F)
+	return raw
+}

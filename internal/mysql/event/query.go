@@ -1,0 +1,93 @@
+package event
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"slices"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+)
+
+// Query is a statement of the binary log.
+type Query struct {
+	Text     string
+	Database string // the session's default
+	Mode     sqltext.Mode
+}
+
+// QueryOf is the statement of a parsed event.
+func QueryOf(e *replication.QueryEvent) Query {
+	return Query{Text: string(e.Query), Database: string(e.Schema), Mode: StatusVars(e.StatusVars).Mode()}
+}
+
+// Delimits reports whether it is one of the statements that the server writes around a transaction.
+func (q Query) Delimits() bool {
+	return q.Text == "BEGIN" || q.Text == "COMMIT" || q.Text == "ROLLBACK"
+}
+
+// Head returns the first n tokens at most, as sqltext.Head does.
+func (q Query) Head(n int) []sqltext.Token { return sqltext.Head(q.Text, q.Mode, n) }
+
+// Tokens returns all tokens, as sqltext.Tokens does.
+func (q Query) Tokens() (tokens []sqltext.Token, certain bool) { return sqltext.Tokens(q.Text, q.Mode) }
+
+// The layout of a query event (MySQL source documentation, "Query_event"). Status variables, database and text follow its fixed
+// part. The event of LOAD DATA has more fixed fields: a file's number, two places and a flag.
+const (
+	databaseLengthAt = replication.EventHeaderSize + 8
+	statusLengthAt   = replication.EventHeaderSize + 11
+	queryFixed       = replication.EventHeaderSize + 13
+	loadFixed        = queryFixed + 13
+)
+
+// CutQuery returns the statement of a raw event. ok is false for an event that has none, or is cut off.
+func CutQuery(raw []byte) (q Query, ok bool) {
+	e, ok := cut(raw)
+	return QueryOf(&e), ok
+}
+
+// cut returns the parts of a query event as slices of it.
+func cut(raw []byte) (e replication.QueryEvent, ok bool) {
+	statusAt := queryFixed
+	if t := Type(raw); t == replication.EXECUTE_LOAD_QUERY_EVENT {
+		statusAt = loadFixed
+	} else if t != replication.QUERY_EVENT {
+		return e, false
+	}
+	if HasChecksum(raw) {
+		raw = raw[:len(raw)-crc32.Size]
+	}
+	if len(raw) < statusAt {
+		return e, false
+	}
+	from := statusAt + int(binary.LittleEndian.Uint16(raw[statusLengthAt:]))
+	to := from + int(raw[databaseLengthAt])
+	if to >= len(raw) {
+		return e, false
+	}
+	return replication.QueryEvent{StatusVars: raw[statusAt:from], Schema: raw[from:to], Query: raw[to+1:]}, true
+}
+
+// EditQuery returns a copy of an event that CutQuery accepts, after edit has overwritten bytes of its text or its variables.
+func EditQuery(raw []byte, edit func(text []byte, vars StatusVars)) []byte {
+	edited := slices.Clone(raw)
+	e, _ := cut(edited)
+	if edit(e.Query, e.StatusVars); HasChecksum(raw) {
+		SetChecksum(edited)
+	}
+	return edited
+}
+
+// QueryLike returns a query event with the time and the origin of another one, and without a database or variables.
+func QueryLike(raw []byte, statement string) []byte {
+	like := slices.Concat(raw[:replication.EventHeaderSize], make([]byte, queryFixed-replication.EventHeaderSize+1), []byte(statement))
+	binary.LittleEndian.PutUint16(like[FlagsAt:], replication.LOG_EVENT_SUPPRESS_USE_F)
+	if !HasChecksum(raw) {
+		binary.LittleEndian.PutUint32(like[sizeAt:], uint32(len(like)))
+		return like
+	}
+	binary.LittleEndian.PutUint32(like[sizeAt:], uint32(len(like)+crc32.Size))
+	return binary.LittleEndian.AppendUint32(like, crc32.ChecksumIEEE(like))
+}

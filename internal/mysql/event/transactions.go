@@ -1,0 +1,138 @@
+package event
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Transactions finds where transactions begin and end in a stream of raw events. The zero value is before the first event.
+type Transactions struct {
+	parser *replication.BinlogParser
+	inside bool // a transaction has begun and not ended
+	group  bool // it has BEGIN, so it ends with a commit
+}
+
+// Step is what one event means for its transaction.
+type Step struct {
+	// Begins and Ends are both true for no event: the first carries the GTID alone.
+	Begins, Ends bool
+	// Properties of the first event: the transaction's name, the time of its first commit by the clock of that server,
+	// and the oldest version of a server that has executed it.
+	GTID          topology.GTIDSet
+	Committed     time.Time
+	OldestVersion topology.Version
+	// Artificial says that the event belongs to no transaction: the server made it up for its
+	// reader, or it is about the log's file. Format says that it tells how to read what follows.
+	Artificial, Format bool
+}
+
+// noVersion is what a transaction says whose first server told no version (UNDEFINED_SERVER_VERSION).
+const noVersion = 999999
+
+// Next takes the next event.
+func (s *Transactions) Next(raw []byte) (Step, error) {
+	if len(raw) < replication.EventHeaderSize {
+		return Step{}, fmt.Errorf("binary log: an event of %d bytes", len(raw))
+	}
+	if s.parser == nil {
+		s.parser = replication.NewBinlogParser()
+	}
+	switch Type(raw) {
+	case replication.FORMAT_DESCRIPTION_EVENT, replication.GTID_EVENT, replication.GTID_TAGGED_LOG_EVENT, replication.QUERY_EVENT:
+		e, err := s.parser.Parse(raw)
+		if err != nil {
+			return Step{}, fmt.Errorf("binary log: %w", err)
+		}
+		switch event := e.Event.(type) {
+		case *replication.FormatDescriptionEvent:
+			return Step{Artificial: true, Format: true}, nil
+		case *replication.QueryEvent:
+			return s.query(string(event.Query))
+		}
+		return s.begin(e)
+	case replication.ANONYMOUS_GTID_EVENT:
+		return Step{}, errors.New("binary log: a transaction without a GTID (gtid_mode=ON helps)")
+	case replication.ROTATE_EVENT, replication.HEARTBEAT_EVENT, replication.HEARTBEAT_LOG_EVENT_V2, replication.PREVIOUS_GTIDS_EVENT,
+		replication.STOP_EVENT:
+		return Step{Artificial: true}, nil
+	case replication.XID_EVENT, replication.XA_PREPARE_LOG_EVENT, replication.TRANSACTION_PAYLOAD_EVENT:
+		return s.end()
+	case replication.INCIDENT_EVENT:
+		if !s.group { // it is a transaction of its own
+			return s.end()
+		}
+	}
+	if !s.inside && binary.LittleEndian.Uint16(raw[FlagsAt:])&replication.LOG_EVENT_IGNORABLE_F != 0 {
+		return Step{Artificial: true}, nil // of a later MySQL, which lets readers that do not know it go on
+	}
+	return Step{}, s.within()
+}
+
+// GTIDOf is the transaction that an event begins. first is nil for an event that begins none.
+func GTIDOf(e *replication.BinlogEvent) (gtid topology.GTIDSet, first *replication.GTIDEvent, err error) {
+	switch event := e.Event.(type) {
+	case *replication.GTIDEvent:
+		first = event
+	case *replication.GtidTaggedLogEvent:
+		first = &event.GTIDEvent
+	default:
+		return gtid, nil, nil
+	}
+	next, err := first.GTIDNext()
+	if err != nil {
+		return gtid, nil, err
+	}
+	gtid, err = topology.ParseGTIDSet(next.String())
+	return gtid, first, err
+}
+
+func (s *Transactions) begin(first *replication.BinlogEvent) (Step, error) {
+	gtid, e, err := GTIDOf(first)
+	if err != nil {
+		return Step{}, fmt.Errorf("binary log: %w", err)
+	}
+	if s.inside {
+		return Step{}, fmt.Errorf("binary log: transaction %s begins within another", gtid)
+	}
+	s.inside, s.group = true, false
+	oldest := e.ImmediateServerVersion // for example 90704
+	if e.OriginalServerVersion != 0 {
+		oldest = min(oldest, e.OriginalServerVersion)
+	}
+	if oldest == noVersion || e.OriginalServerVersion == noVersion {
+		oldest = 0
+	}
+	version := topology.Version{Major: int(oldest / 10000), Minor: int(oldest / 100 % 100), Patch: int(oldest % 100)}
+	return Step{Begins: true, GTID: gtid, Committed: e.OriginalCommitTime().UTC(), OldestVersion: version}, nil
+}
+
+func (s *Transactions) query(query string) (Step, error) {
+	switch {
+	case query == "BEGIN" || strings.HasPrefix(query, "XA START "):
+		s.group = true
+		return Step{}, s.within()
+	case query == "COMMIT" || query == "ROLLBACK" || !s.group:
+		return s.end()
+	}
+	return Step{}, s.within()
+}
+
+func (s *Transactions) end() (Step, error) {
+	err := s.within()
+	s.inside = false
+	return Step{Ends: true}, err
+}
+
+func (s *Transactions) within() error {
+	if !s.inside {
+		return errors.New("binary log: an event outside of any transaction")
+	}
+	return nil
+}
