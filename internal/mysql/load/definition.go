@@ -182,6 +182,3 @@ func indexUnquoted(text, sought string) int {
 }
 
 func quoteID(t snapshot.TableID) string { return sqltext.Identifier(t.Database, t.Name) }
-
-// quotedEnd is where what begins at start with a quote ends.
-func quotedEnd(text string, start int) int { return start + len(firstToken(text[start:])) }

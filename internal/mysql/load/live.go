@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Live is a server in use that a part of a backup is put into: a restore.Target. It writes as any client does, so that replicas
@@ -23,6 +24,8 @@ type Live struct {
 	server  *Server
 	part    restore.Selection
 	release func()
+	// began is in the names of the tables that are kept.
+	began time.Time
 	// work has each table of the job as it is created in its work database.
 	work map[snapshot.TableID]snapshot.Table
 	// placing says that the tables may be in place and the rest is not done: the plan must stay for the next attempt.
@@ -33,14 +36,15 @@ var _ restore.Target = (*Live)(nil)
 
 // OpenLive locks other restores out of the server, and refuses one that is not a master or has a selected table. It completes an
 // earlier restore that was killed while it put its tables in place. If that was of the same part, finished is true and nothing
-// is left to do. Its notes go to Options.Tell.
+// is left to do. Options.Tell hears each note once, and before the server is changed if it can be known then.
 func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.Selection) (_ *Live, finished bool, err error) {
+	opts.Tell = once(opts.Tell)
 	server, err := New(cfg, opts)
 	if err != nil {
 		return nil, false, err
 	}
 	server.job.Single = true
-	l := &Live{server: server, part: part}
+	l := &Live{server: server, part: part, began: time.Now()}
 	if l.release, err = Lock(ctx, cfg); err != nil {
 		return nil, false, err
 	}
@@ -64,6 +68,23 @@ func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.
 		return nil, false, errors.Join(err, server.Close())
 	}
 	return l, finished, nil
+}
+
+// once passes each note on the first time only. tell may be nil.
+func once(tell func(snapshot.Note)) func(snapshot.Note) {
+	told := map[snapshot.Note]bool{}
+	return func(n snapshot.Note) {
+		if tell != nil && !told[n] {
+			told[n] = true
+			tell(n)
+		}
+	}
+}
+
+func (l *Live) tell(notes ...snapshot.Note) {
+	for _, n := range notes {
+		l.server.opts.Tell(n)
+	}
 }
 
 // session runs do on a session of its own, and names the server in an error.
@@ -103,6 +124,9 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 		if err := checkMaster(ctx, cn); err != nil {
 			return err
 		}
+		if err := l.admitOlder(ctx, cn); err != nil {
+			return err
+		}
 		if err := s.checkKind(ctx, cn); err != nil {
 			return err
 		}
@@ -113,6 +137,7 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 		if err != nil {
 			return err
 		}
+		l.tell(p.Notes...)
 		l.work = p.work
 		for i, d := range job.Schema.Databases {
 			if err := exec(ctx, cn, s.plain(databaseAs(d, workDatabase(i+1)))); err != nil {
@@ -123,13 +148,26 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 	})
 }
 
+// admitOlder lets a part into a server of an older series than the snapshot's, as the master is during a rolling upgrade. A table
+// that it cannot hold fails in its work database, before anything is replaced.
+func (l *Live) admitOlder(ctx context.Context, cn *sql.Conn) error {
+	s := l.server
+	version, err := one[string](ctx, cn, versionSQL)
+	if err == nil && topology.SupportedVersion(version) && topology.SeriesOf(version).Compare(topology.SeriesOf(s.job.Version)) < 0 {
+		s.tell(snapshot.Note{Text: fmt.Sprintf("this server has MySQL %s and the snapshot is of %s: it refuses definitions that it does not know",
+			version, s.job.Version)})
+		s.job.Version = version
+	}
+	return err
+}
+
 // plan looks at the server as it is now, and plans how the job's tables get into place.
 func (l *Live) plan(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	found, err := readCatalog(ctx, cn, l.server.job, l.part)
 	if err != nil {
 		return nil, err
 	}
-	return planPlacement(l.server.job, l.part, found, time.Now())
+	return planPlacement(l.server.job, l.part, found, l.began)
 }
 
 // workDatabase names the database in which the tables of the job's nth database are filled. Number 0 holds the plan.
@@ -197,6 +235,7 @@ func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	if err != nil {
 		return nil, err
 	}
+	l.tell(slices.Concat(l.server.notes, l.server.zoneNotes(), p.Notes)...) // the server may have changed since Begin
 	return p, l.remember(ctx, cn, p)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
@@ -21,10 +22,21 @@ type catalog struct {
 	isView map[snapshot.TableID]bool
 	// owners has the table of each foreign key, check and trigger in the databases that the part goes to.
 	owners map[ownedName]owner
-	// definitions has the tables of those databases that own something, and their children anywhere.
+	// definitions has the tables of those databases that own something or are replaced, and their children and parents anywhere.
 	definitions map[snapshot.TableID]definition
 	// triggers has the statements of those databases' triggers.
 	triggers map[ownedName]string
+	// references are all foreign keys, each with one unnamed column that stands for any.
+	references []cascade.Key
+	histograms map[snapshot.TableID][]snapshot.Histogram
+	// objects has the statements of the views, routines and events that the part has too, by nameOf.
+	objects map[string]string
+	// bodies are all views, routines, triggers and events, without their heads. They are read only if a table loses a column.
+	bodies []snapshot.Object
+	// grants has the statements that grant the privileges on routines, by grantTarget in lower case.
+	grants map[string][]string
+	// distrustsFunctions says that the server refuses a function which may change data.
+	distrustsFunctions bool
 }
 
 // The kinds of names that are unique in a database, and not only in their table.
@@ -78,10 +90,11 @@ func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restor
 			}
 		}
 	}
-	var child, parent snapshot.TableID
-	if err := conn.EachRow(ctx, cn, referencesSQL, []any{&child.Database, &child.Name, &parent.Database, &parent.Name}, func() {
-		if slices.Contains(databases, parent.Database) {
-			c.definitions[child] = definition{}
+	k := cascade.Key{Columns: []string{""}, ParentColumns: []string{""}}
+	into := []any{&k.Child.Database, &k.Child.Name, &k.Parent.Database, &k.Parent.Name, &k.OnDelete, &k.OnUpdate}
+	if err := conn.EachRow(ctx, cn, referencesSQL, into, func() {
+		if c.references = append(c.references, k); slices.Contains(databases, k.Parent.Database) {
+			c.definitions[k.Child] = definition{}
 		}
 	}); err != nil {
 		return c, err
@@ -102,7 +115,80 @@ func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restor
 			}
 		}
 	}
-	return c, nil
+	if err := c.readReplaced(ctx, cn, job, part); err != nil {
+		return c, err
+	}
+	return c, c.readObjects(ctx, cn, job, part)
+}
+
+// readReplaced adds the tables that may be replaced, the parents of restored ones, and what depends on their columns. A table that
+// the server cannot open is passed over: that may be why it is restored.
+func (c *catalog) readReplaced(ctx context.Context, cn *sql.Conn, job restore.Job, part restore.Selection) error {
+	c.histograms = map[snapshot.TableID][]snapshot.Histogram{}
+	if part.Renames() {
+		return nil
+	}
+	losesColumn := false
+	for _, t := range job.Schema.Tables {
+		ids := []snapshot.TableID{t.ID()}
+		for _, k := range cascade.KeysOf(t.ID(), t.Create) {
+			ids = append(ids, k.Parent)
+		}
+		for _, id := range ids {
+			if view, there := c.isView[id]; !there || view || hasKey(c.definitions, id) {
+				continue
+			}
+			text, err := showCreate(ctx, cn, id)
+			if err != nil && conn.ErrorNumber(err) == 0 {
+				return fmt.Errorf("table %s: %w", id, err)
+			}
+			if d, err := parseDefinition(text); err == nil {
+				c.definitions[id] = d
+			}
+		}
+		losesColumn = losesColumn || slices.ContainsFunc(c.definitions[t.ID()].items, func(item string) bool {
+			return columnOf(item) != "" && !strings.Contains(t.Create, "\n  "+firstToken(item))
+		})
+	}
+	var id snapshot.TableID
+	var h snapshot.Histogram
+	err := conn.EachRow(ctx, cn, liveHistogramsSQL, []any{&id.Database, &id.Name, &h.Column, &h.Buckets}, func() {
+		c.histograms[id] = append(c.histograms[id], h)
+	})
+	if err != nil || !losesColumn {
+		return err
+	}
+	for _, query := range bodiesSQL {
+		var o snapshot.Object
+		if err := conn.EachRow(ctx, cn, query, []any{&o.Kind, &o.Database, &o.Name, &o.Create}, func() { c.bodies = append(c.bodies, o) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readObjects adds what decides about the part's views, routines and events.
+func (c *catalog) readObjects(ctx context.Context, cn *sql.Conn, job restore.Job, part restore.Selection) (err error) {
+	c.objects, c.grants = map[string]string{}, map[string][]string{}
+	for _, o := range job.Schema.Objects {
+		if o.Database = part.Destination(snapshot.TableID{Database: o.Database}).Database; o.Kind != "trigger" &&
+			slices.Contains(c.databases, o.Database) {
+			if c.objects[nameOf(o)], err = showObject(ctx, cn, o); err != nil {
+				return err
+			}
+		}
+	}
+	if !slices.ContainsFunc(job.Schema.Objects, isRoutine) {
+		return nil
+	}
+	if c.distrustsFunctions, err = one[bool](ctx, cn, distrustsFunctionsSQL); err != nil {
+		return err
+	}
+	var kind, database, name, user, host, privileges string
+	return conn.EachRow(ctx, cn, routineGrantsSQL, []any{&kind, &database, &name, &user, &host, &privileges}, func() {
+		on := grantTarget(kind, database, name)
+		c.grants[strings.ToLower(on)] = append(c.grants[strings.ToLower(on)], "GRANT "+privileges+on+quoteAccount(user, host))
+	})
 }
 
 // statementColumn is the column of SHOW CREATE that has the statement, for each kind of object.

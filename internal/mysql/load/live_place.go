@@ -60,24 +60,17 @@ func (l *Live) finishEarlier(ctx context.Context, cn *sql.Conn) (same bool, err 
 	if len(p.Moves) == 0 || hasKey(present, p.Moves[0].Work) {
 		return false, dropWork(ctx, cn)
 	}
-	l.tell("an earlier restore was interrupted after it had put " + p.Moves[0].To.String() + " in place: it is completed now")
+	l.tell(snapshot.Note{Text: fmt.Sprintf("an earlier restore was interrupted after it had put %s in place: it is completed now",
+		p.Moves[0].To)})
 	err = l.place(ctx, cn, &p, true)
 	for _, n := range l.server.notes {
 		if n.Differs && err == nil {
 			err = restore.ErrIncomplete
 		}
-		if l.server.opts.Tell != nil {
-			l.server.opts.Tell(n)
-		}
+		l.tell(n)
 	}
 	l.server.notes = nil
 	return reflect.DeepEqual(p.Part, l.part), err
-}
-
-func (l *Live) tell(text string) {
-	if l.server.opts.Tell != nil {
-		l.server.opts.Tell(snapshot.Note{Text: text})
-	}
 }
 
 // place carries out a plan, or with renamed the rest of it, and drops the work databases.
@@ -147,7 +140,7 @@ func (l *Live) whenFree(ctx context.Context, cn *sql.Conn, p *placement, do func
 		}
 		if holder != told && time.Since(began) > time.Second {
 			told = holder
-			l.tell(fmt.Sprintf("waiting at %s: %s", l.server.cfg.Addr, holder))
+			l.tell(snapshot.Note{Text: fmt.Sprintf("waiting at %s: %s", l.server.cfg.Addr, holder)})
 		}
 		if !retry.Sleep(ctx, pause) {
 			return context.Cause(ctx)
@@ -255,36 +248,6 @@ func (l *Live) rename(ctx context.Context, cn *sql.Conn, p *placement) error {
 	return err
 }
 
-// createObjects makes the views, routines and events that the server lacks. One that it has in another form is replaced only on request.
-func (l *Live) createObjects(ctx context.Context, cn *sql.Conn, p *placement) error {
-	s := l.server
-	byKind := map[string][]snapshot.Object{}
-	for _, o := range p.Objects {
-		now, err := showObject(ctx, cn, o)
-		if err != nil {
-			return err
-		}
-		name := fmt.Sprintf("%s %s.%s", o.Kind, o.Database, o.Name)
-		switch {
-		case now == awake(o):
-			continue
-		case now != "" && !p.Part.Replace:
-			s.note(snapshot.Note{Text: name + " stays as it is here; the backup has another form", SQL: strings.ToValidUTF8(inDatabase(o), "?")})
-			continue
-		case now != "":
-			s.note(snapshot.Note{Text: name + " is replaced; this was its form until now", SQL: strings.ToValidUTF8(now, "?")})
-		}
-		byKind[o.Kind] = append(byKind[o.Kind], o)
-	}
-	if err := s.createEach(ctx, cn, slices.Concat(byKind["function"], byKind["procedure"])); err != nil {
-		return err
-	}
-	if err := s.createViews(ctx, cn, byKind["view"]); err != nil {
-		return err
-	}
-	return s.createEach(ctx, cn, byKind["event"])
-}
-
 // noteOrphans tells of rows whose parent is missing, because one of the two tables went back in time and the other did not.
 // The restore is complete without it, so a failure is only noted.
 func (l *Live) noteOrphans(ctx context.Context, cn *sql.Conn, p *placement) {
@@ -293,9 +256,9 @@ func (l *Live) noteOrphans(ctx context.Context, cn *sql.Conn, p *placement) {
 		case conn.ErrorNumber(err) == errNoSuchTable || conn.ErrorNumber(err) == errUnknownDB: // the plan has a note on it
 		case err != nil:
 			l.server.note(snapshot.Note{Text: fmt.Sprintf("it was not checked that all rows of %s have their parent in %s: %s",
-				k.child, k.parent, err), SQL: k.orphans()})
+				k.Child, k.Parent, err), SQL: k.orphans()})
 		case rows > 0:
-			l.server.note(snapshot.Note{Text: fmt.Sprintf("rows of %s without their parent in %s: %d", k.child, k.parent, rows), SQL: k.orphans()})
+			l.server.note(snapshot.Note{Text: fmt.Sprintf("rows of %s without their parent in %s: %d", k.Child, k.Parent, rows), SQL: k.orphans()})
 		}
 	}
 }

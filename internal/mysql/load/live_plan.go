@@ -26,7 +26,10 @@ type placement struct {
 	Triggers   []snapshot.Object  `json:"triggers"`
 	// Objects are views, routines and events. They are made when the tables are unlocked.
 	Objects []snapshot.Object `json:"objects"`
-	Notes   []snapshot.Note   `json:"notes"`
+	// Grants give the replaced routines their privileges again.
+	Grants []string `json:"grants,omitempty"`
+	// Notes say what does not come back, or is lost. They are told before the server is changed.
+	Notes []snapshot.Note `json:"notes"`
 
 	work map[snapshot.TableID]snapshot.Table // by their names in the backup
 	keys []foreignKey                        // all that have a restored table at one end and another table at the other
@@ -68,6 +71,7 @@ type planner struct {
 	// restored has the definitions of the job's tables, and triggers their triggers, by the tables' names in the backup.
 	restored map[snapshot.TableID]definition
 	triggers map[snapshot.TableID][]snapshot.Object
+	objects  []snapshot.Object // the job's, as they are in a database's copy
 	// successor has the restored table that takes over from a live one. keptAs has the live one's name afterwards.
 	successor, keptAs map[snapshot.TableID]snapshot.TableID
 	given             map[ownedName]bool // names that the plan uses
@@ -84,9 +88,15 @@ func planPlacement(job restore.Job, part restore.Selection, live catalog, now ti
 	if err := checkFree(sortedIDs(p.restored), part, live.isView); err != nil {
 		return nil, err
 	}
+	if err := p.checkCopy(); err != nil {
+		return nil, err
+	}
 	p.planMoves(now)
 	if err := p.findRenamed(); err != nil {
 		return nil, err
+	}
+	for _, former := range sortedIDs(p.successor) {
+		p.noteLater(former, p.successor[former])
 	}
 	p.retire()
 	if err := p.repointChildren(); err != nil {
@@ -98,6 +108,7 @@ func planPlacement(job restore.Job, part restore.Selection, live catalog, now ti
 		p.planTriggers(t.ID())
 	}
 	p.planObjects()
+	p.noteRelatives()
 	return p.placement, nil
 }
 
@@ -125,11 +136,19 @@ func (p *planner) read() (err error) {
 			return fmt.Errorf("table %s: %w", t.ID(), err)
 		}
 	}
-	for _, o := range p.job.Schema.Objects {
+	p.objects = slices.Clone(p.job.Schema.Objects)
+	copied := p.Part.Renames() && p.Part.As.Name == ""
+	if copied {
+		p.copyObjects()
+	}
+	for _, o := range p.objects {
 		if o.Kind == "trigger" {
 			table, err := tableOfTrigger(o)
 			if err != nil {
 				return err
+			}
+			if copied {
+				table.Database = p.Part.Databases[0]
 			}
 			p.triggers[table] = append(p.triggers[table], o)
 		}
@@ -186,7 +205,7 @@ func (p *planner) findRenamed() error {
 	}
 	for _, k := range p.childKeysInBackup() {
 		if now, there := p.liveKey(k); there {
-			heirs[now.parent] = k.parent
+			heirs[now.Parent] = k.Parent
 		}
 	}
 	for _, heir := range sortedIDs(heirs) {
@@ -208,11 +227,11 @@ func (p *planner) findRenamed() error {
 // namesOf returns the names of a restored table's foreign keys, checks and triggers.
 func (p *planner) namesOf(id snapshot.TableID) (names []ownedName) {
 	for _, k := range foreignKeys(id, p.restored[id]) {
-		names = append(names, ownedAs(kindForeignKey, id.Database, k.name))
+		names = append(names, ownedAs(kindForeignKey, id.Database, k.Name))
 	}
 	for _, item := range p.restored[id].items {
-		if m := checkItem.FindStringSubmatch(item); m != nil {
-			names = append(names, ownedAs(kindCheck, id.Database, sqltext.Name(m[1])))
+		if name, _ := cutCheck(item); name != "" {
+			names = append(names, ownedAs(kindCheck, id.Database, name))
 		}
 	}
 	for _, o := range p.triggers[id] {
@@ -225,15 +244,15 @@ func (p *planner) namesOf(id snapshot.TableID) (names []ownedName) {
 func (p *planner) childKeysInBackup() (keys []foreignKey) {
 	for _, t := range p.job.Others {
 		d, _ := parseDefinition(t.Create) // one that cannot be read only lacks a note
-		keys = append(keys, slices.DeleteFunc(foreignKeys(t.ID(), d), func(k foreignKey) bool { return !hasKey(p.restored, k.parent) })...)
+		keys = append(keys, slices.DeleteFunc(foreignKeys(t.ID(), d), func(k foreignKey) bool { return !hasKey(p.restored, k.Parent) })...)
 	}
 	return keys
 }
 
 // liveKey returns the key that the server's table has on the same columns as k, and preferably to the same parent.
 func (p *planner) liveKey(k foreignKey) (found foreignKey, there bool) {
-	for _, now := range foreignKeys(k.child, p.live.definitions[k.child]) {
-		if slices.Equal(now.columns, k.columns) && (now.parent == k.parent || now.name == k.name) {
+	for _, now := range foreignKeys(k.Child, p.live.definitions[k.Child]) {
+		if slices.Equal(now.Columns, k.Columns) && (now.Parent == k.Parent || now.Name == k.Name) {
 			found, there = now, true
 		}
 	}
@@ -247,12 +266,18 @@ func (p *planner) retire() {
 		kept := p.keptAs[id]
 		for _, k := range foreignKeys(id, p.live.definitions[id]) {
 			p.After = append(p.After, step{Of: "table " + kept.String(), Done: errNothingToDrop,
-				SQL: fmt.Sprintf(alterInPlace, quoteID(kept), "DROP FOREIGN KEY "+sqltext.Identifier(followed(k.name, "_ibfk_", id, kept)))})
-			p.Neighbours = append(p.Neighbours, k.parent)
-			to := p.successor[id]
-			if !slices.ContainsFunc(foreignKeys(to, p.restored[to]), func(b foreignKey) bool { return slices.Equal(b.columns, k.columns) }) {
-				k.child = to
-				p.note(fmt.Sprintf("%s had no foreign key %s at the restored point, and has none now", to, k.name), k.add())
+				SQL: fmt.Sprintf(alterInPlace, quoteID(kept), "DROP FOREIGN KEY "+sqltext.Identifier(followed(k.Name, "_ibfk_", id, kept)))})
+			p.Neighbours = append(p.Neighbours, k.Parent)
+			k.Child = p.successor[id]
+			if parent, replaced := p.successor[k.Parent]; replaced {
+				k.Parent = parent
+			}
+			then := slices.DeleteFunc(foreignKeys(k.Child, p.restored[k.Child]), func(b foreignKey) bool { return !slices.Equal(b.Columns, k.Columns) })
+			if len(then) == 0 {
+				p.note(fmt.Sprintf("%s loses the foreign key %s, which it did not have at the restored point", k.Child, k.Name), k.add())
+			} else if !slices.ContainsFunc(then, k.actsAs) {
+				p.note(fmt.Sprintf("%s loses the later form of the foreign key %s", k.Child, k.Name),
+					fmt.Sprintf(alterSQL, quoteID(k.Child), "DROP FOREIGN KEY "+sqltext.Identifier(then[0].Name))+"; "+k.add())
 			}
 		}
 	}
@@ -293,45 +318,45 @@ func (p *planner) repointChildren() error {
 			continue
 		}
 		for _, k := range foreignKeys(child, p.live.definitions[child]) {
-			to, replaced := p.successor[k.parent]
-			if !replaced {
-				if !p.Part.Renames() && hasKey(p.restored, k.parent) { // the parent was dropped, and the key finds it again by its name
-					p.keys, p.Neighbours = append(p.keys, k), append(p.Neighbours, child)
-				}
+			to, replaced := p.successor[k.Parent]
+			if replaced {
+				k.Parent = to
+			} else if p.Part.Renames() || !hasKey(p.restored, k.Parent) {
 				continue
 			}
-			for _, column := range k.targets {
-				if !slices.ContainsFunc(p.restored[to].items, func(item string) bool { return strings.HasPrefix(item, column+" ") }) {
-					return fmt.Errorf("foreign key %s of %s refers to the column %s, which %s did not have at that point: "+
-						"drop the key first, or restore the table under another name", k.name, child, column, to)
-				}
+			if why := k.misfit(p.live.definitions[child], p.restored[k.Parent]); why != "" {
+				return fmt.Errorf("foreign key %s of %s would not fit the restored table, for %s: restore %s too, drop the key first, "+
+					"or restore the table under another name", k.Name, child, why, child)
+			}
+			if !replaced { // the parent was dropped, and the key finds it again by its name
+				p.keys, p.Neighbours = append(p.keys, k), append(p.Neighbours, child)
+				continue
 			}
 			// An index that the server made for the key would be built again for the new key. One that was renamed is left alone.
-			changes := []string{"DROP FOREIGN KEY " + sqltext.Identifier(k.name)}
+			changes := []string{"DROP FOREIGN KEY " + sqltext.Identifier(k.Name)}
 			for _, item := range p.live.definitions[child].items {
-				if name := keyName(item); name != "" && strings.HasPrefix(item, "KEY "+name+" ("+k.columns[0]) {
+				if name := keyName(item); name != "" && strings.HasPrefix(item, "KEY "+name+" ("+sqltext.Identifier(k.Columns[0])) {
 					changes = append(changes, "RENAME INDEX "+name+" TO "+name)
 				}
 			}
 			p.After = append(p.After, step{Of: "table " + child.String(), Done: errNothingToDrop,
 				SQL: fmt.Sprintf(alterInPlace, quoteID(child), strings.Join(changes, ", "))})
-			k.parent = to
 			p.addKey(k)
 		}
 	}
 	for _, k := range p.childKeysInBackup() {
-		if _, there := p.liveKey(k); !there && !p.Part.Renames() && hasKey(p.live.isView, k.child) {
-			p.note(fmt.Sprintf("%s referred to %s at the restored point, and has lost that foreign key since", k.child, k.parent), k.add())
+		if _, there := p.liveKey(k); !there && !p.Part.Renames() && hasKey(p.live.isView, k.Child) {
+			p.note(fmt.Sprintf("%s referred to %s at the restored point, and has lost that foreign key since", k.Child, k.Parent), k.add())
 		}
 	}
 	return nil
 }
 
 func (p *planner) addKey(k foreignKey) {
-	p.After = append(p.After, step{Of: "foreign key " + k.name + " of " + k.child.String(), Done: errKeyNameTaken,
-		SQL: fmt.Sprintf(alterInPlace, quoteID(k.child), k.clause())})
-	p.Neighbours = append(p.Neighbours, k.child, k.parent)
-	if !p.Part.Renames() && hasKey(p.restored, k.child) != hasKey(p.restored, k.parent) {
+	p.After = append(p.After, step{Of: "foreign key " + k.Name + " of " + k.Child.String(), Done: errKeyNameTaken,
+		SQL: fmt.Sprintf(alterInPlace, quoteID(k.Child), k.clause())})
+	p.Neighbours = append(p.Neighbours, k.Child, k.Parent)
+	if !p.Part.Renames() && hasKey(p.restored, k.Child) != hasKey(p.restored, k.Parent) {
 		p.keys = append(p.keys, k)
 	}
 }
@@ -359,12 +384,12 @@ func (p *planner) planWorkTable(t snapshot.Table, m move) {
 	id, d := t.ID(), p.restored[t.ID()].without(isForeignKey)
 	d.head = "CREATE TABLE " + sqltext.Identifier(m.Work.Name)
 	for i, item := range d.items {
-		match := checkItem.FindStringSubmatch(item)
-		if match == nil {
+		name, rest := cutCheck(item)
+		if name == "" {
 			continue
 		}
-		name := p.freeName(kindCheck, m.To, shortened(followed(sqltext.Name(match[1]), "_chk_", id, m.To), 64))
-		d.items[i] = "CONSTRAINT " + sqltext.Identifier(name) + " CHECK " + item[len(match[0]):]
+		name = p.freeName(kindCheck, m.To, shortened(followed(name, "_chk_", id, m.To), 64))
+		d.items[i] = "CONSTRAINT " + sqltext.Identifier(name) + " " + rest
 		if o, there := p.live.owners[ownedAs(kindCheck, m.To.Database, name)]; there &&
 			followed(o.name, "_chk_", o.table, p.keptAs[o.table]) == o.name {
 			p.Before = append(p.Before, step{Of: "table " + o.table.String(), Done: errNoCheck,
@@ -379,17 +404,22 @@ func (p *planner) planWorkTable(t snapshot.Table, m move) {
 // rows from being deleted, or lose its own with them.
 func (p *planner) planForeignKeys(id snapshot.TableID) {
 	for _, k := range foreignKeys(id, p.restored[id]) {
-		k.child = p.Part.Destination(id)
-		k.name = p.freeName(kindForeignKey, k.child, shortened(followed(k.name, "_ibfk_", id, k.child), 64))
+		k.Child = p.Part.Destination(id)
+		k.Name = p.freeName(kindForeignKey, k.Child, shortened(followed(k.Name, "_ibfk_", id, k.Child), 64))
 		switch {
-		case hasKey(p.restored, k.parent):
-			k.parent = p.Part.Destination(k.parent)
+		case hasKey(p.restored, k.Parent):
+			k.Parent = p.Part.Destination(k.Parent)
 		case p.Part.Renames():
-			p.note(fmt.Sprintf("the copy %s has no foreign key to %s, so that it does not restrict that table", k.child, k.parent), k.add())
+			p.note(fmt.Sprintf("the copy %s has no foreign key to %s, so that it does not restrict that table", k.Child, k.Parent), k.add())
 			continue
-		case !hasKey(p.live.isView, k.parent):
+		case !hasKey(p.live.isView, k.Parent):
 			p.note(fmt.Sprintf("%s refers to %s, which this server does not have: it takes no rows that refer to it until that table is "+
-				"restored too", k.child, k.parent), "")
+				"restored too", k.Child, k.Parent), "")
+		case hasKey(p.live.definitions, k.Parent):
+			if why := k.misfit(p.restored[id], p.live.definitions[k.Parent]); why != "" {
+				p.lack("foreign key "+k.Name+" of "+k.Child.String(), why, k.add())
+				continue
+			}
 		}
 		p.addKey(k)
 	}
@@ -399,7 +429,7 @@ func (p *planner) planForeignKeys(id snapshot.TableID) {
 func (p *planner) planTriggers(id snapshot.TableID) {
 	to := p.Part.Destination(id)
 	for _, o := range p.triggers[id] {
-		o = triggerAs(p.moved(o), p.freeName(kindTrigger, to, o.Name), to)
+		o = triggerAs(o, p.freeName(kindTrigger, to, o.Name), to)
 		if p.Part.As.Name != "" {
 			p.note(fmt.Sprintf("the copy %s has no trigger %s, so that a change of it changes nothing else", to, o.Name), inDatabase(o))
 			continue
@@ -409,49 +439,14 @@ func (p *planner) planTriggers(id snapshot.TableID) {
 	}
 }
 
-// planObjects makes the views, routines and events of the selected databases. The events of a copy are disabled.
-func (p *planner) planObjects() {
-	for _, o := range p.job.Schema.Objects {
-		if o.Kind == "trigger" {
-			continue
-		}
-		if o = p.moved(o); o.Kind == "event" && p.Part.Renames() {
-			o.AtMaster = snapshot.EventDisabled
-			if at := indexUnquoted(o.Create, " PRESERVE ENABLE "); at >= 0 {
-				o.Create = o.Create[:at] + " PRESERVE DISABLE " + o.Create[at+len(" PRESERVE ENABLE "):]
-			}
-			p.note(fmt.Sprintf("event %s.%s of the copy is disabled", o.Database, o.Name), "")
-		} else if o.Asleep && o.AtMaster == snapshot.EventUnknown {
-			o.AtMaster = snapshot.EventDisabled
-			p.note(fmt.Sprintf("the backup does not know whether event %s.%s was enabled: it is restored disabled", o.Database, o.Name),
-				"ALTER EVENT "+sqltext.Identifier(o.Database, o.Name)+" ENABLE")
-		}
-		p.Objects = append(p.Objects, o)
-	}
-}
-
-// moved returns an object as it is in a database that is restored under another name: it refers to that copy. A view reads with
-// its user's privileges, for its definer may have none on the copy.
-func (p *planner) moved(o snapshot.Object) snapshot.Object {
-	if !p.Part.Renames() || p.Part.As.Name != "" {
-		return o
-	}
-	members := map[string]bool{}
-	for _, t := range p.job.Schema.Tables {
-		members[strings.ToLower(t.Name)] = true
-	}
-	for _, other := range p.job.Schema.Objects {
-		members[strings.ToLower(other.Name)] = true
-	}
-	if o.Kind == "view" {
-		o.Create = strings.Replace(o.Create, " SQL SECURITY DEFINER VIEW ", " SQL SECURITY INVOKER VIEW ", 1)
-	}
-	o.Database, o.Create = p.Part.As.Database, requalify(o.Create, o.Database, p.Part.As.Database, members)
-	return o
-}
-
 func (p *planner) note(text, statement string) {
 	p.Notes = append(p.Notes, snapshot.Note{Text: text, SQL: strings.ToValidUTF8(statement, "?")})
+}
+
+// lack notes that the server would refuse something, so that the restore will be incomplete.
+func (p *planner) lack(what, why, statement string) {
+	p.Notes = append(p.Notes, snapshot.Note{Of: what, Differs: true, Text: what + " cannot be made: " + why,
+		SQL: strings.ToValidUTF8(statement, "?")})
 }
 
 // inDatabase is the SQL with which a person creates an object.

@@ -97,6 +97,7 @@ func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set 
 	columns, values := valuesOf(fields, set)
 	statement := fmt.Appendf(nil, insertSQL, verb, table, strings.Join(columns, ", "))
 	var line []byte
+	var large [][]byte
 	err = f.rows(func(row []byte) (err error) {
 		if line, err = f.text.append(line[:0], row); err != nil {
 			return err
@@ -107,7 +108,11 @@ func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set 
 		texts := bytes.Split(line[:len(line)-1], []byte{'\t'})
 		for _, v := range values {
 			statement = append(statement, v.before...)
-			if v.field >= 0 {
+			switch {
+			case v.field < 0:
+			case len(line) > portionBytes && len(texts[v.field]) > literalBytes:
+				statement, large = append(statement, parameterSQL...), append(large, unescaped(texts[v.field]))
+			default:
 				statement = appendLiteral(statement, texts[v.field])
 			}
 		}
@@ -119,8 +124,37 @@ func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set 
 	if given == 0 {
 		statement = []byte("DO 0")
 	}
-	result, err = cn.ExecContext(ctx, string(statement))
+	if len(large) > 0 {
+		result, err = execWithValues(ctx, cn, string(statement), large)
+	} else {
+		result, err = cn.ExecContext(ctx, string(statement))
+	}
 	return result, given, err
+}
+
+// literalBytes is the longest field of a large row that is written into the statement.
+const literalBytes = 256
+
+// execWithValues runs a prepared statement. Its values travel as they are, and in packets of their own if they are large. So
+// max_allowed_packet bounds each of them, and not their sum or their hexadecimal form.
+func execWithValues(ctx context.Context, cn *sql.Conn, statement string, values [][]byte) (sql.Result, error) {
+	limit, err := one[int](ctx, cn, packetLimitSQL)
+	if err != nil {
+		return nil, err
+	}
+	args := make([]any, len(values))
+	for i, value := range values {
+		if args[i] = value; len(value) > limit {
+			return nil, fmt.Errorf("a value has %d bytes and max_allowed_packet is %d: run SET GLOBAL max_allowed_packet = %d there",
+				len(value), limit, (len(value)>>20+1)<<20)
+		}
+	}
+	prepared, err := cn.PrepareContext(ctx, statement)
+	if err != nil {
+		return nil, err
+	}
+	defer prepared.Close()
+	return prepared.ExecContext(ctx, args...)
 }
 
 // valuePart is a piece of a row's list of values: a text, and after it the field of that number unless it is negative.
@@ -144,12 +178,12 @@ func valuesOf(fields, set string) (columns []string, parts []valuePart) {
 		if assignment == "" {
 			continue
 		}
-		end := quotedEnd(assignment, 0)
+		end := len(firstToken(assignment))
 		columns, values = append(columns, assignment[:end]), append(values, strings.TrimPrefix(assignment[end:], " = "))
 	}
 	rest := "(" + strings.Join(values, ",") + ")"
 	for at := indexUnquoted(rest, "@"); at >= 0; at = indexUnquoted(rest, "@") {
-		end := at + 1 + strings.IndexFunc(rest[at+1:], func(r rune) bool { return r > 0x7f || !isWordByte(byte(r)) })
+		end := at + 1 + len(firstToken(rest[at+1:]))
 		parts, rest = append(parts, valuePart{rest[:at], variables[rest[at:end]]}), rest[end:]
 	}
 	return columns, append(parts, valuePart{rest, -1})
@@ -158,6 +192,8 @@ func valuesOf(fields, set string) (columns []string, parts []valuePart) {
 // unescapes undoes appendEscaped.
 var unescapes = strings.NewReplacer(`\\`, `\`, `\t`, "\t", `\n`, "\n", `\0`, "\x00")
 
+func unescaped(field []byte) []byte { return []byte(unescapes.Replace(string(field))) }
+
 // appendLiteral writes a field of LOAD DATA as a binary string, which the server converts as it would the field. Both have the
 // same escapes. Bytes that are not UTF-8 go in hexadecimal, for the server warns of them in a statement.
 func appendLiteral(dst, field []byte) []byte {
@@ -165,7 +201,7 @@ func appendLiteral(dst, field []byte) []byte {
 	case string(field) == `\N`:
 		return append(dst, "NULL"...)
 	case !utf8.Valid(field):
-		dst = hex.AppendEncode(append(dst, "_binary X'"...), []byte(unescapes.Replace(string(field))))
+		dst = hex.AppendEncode(append(dst, "_binary X'"...), unescaped(field))
 	default:
 		dst = append(append(dst, "_binary'"...), bytes.ReplaceAll(field, []byte("'"), []byte("''"))...)
 	}

@@ -20,10 +20,15 @@ const (
 	ownersSQL = `SELECT CONSTRAINT_TYPE, CONSTRAINT_NAME, TABLE_NAME FROM information_schema.TABLE_CONSTRAINTS
  WHERE TABLE_SCHEMA = ? AND CONSTRAINT_TYPE IN ('FOREIGN KEY', 'CHECK')`
 	triggerOwnersSQL = `SELECT 'TRIGGER', TRIGGER_NAME, EVENT_OBJECT_TABLE FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = ?`
-	referencesSQL    = `SELECT CONSTRAINT_SCHEMA, TABLE_NAME, UNIQUE_CONSTRAINT_SCHEMA, REFERENCED_TABLE_NAME
+	referencesSQL    = `SELECT CONSTRAINT_SCHEMA, TABLE_NAME, UNIQUE_CONSTRAINT_SCHEMA, REFERENCED_TABLE_NAME, DELETE_RULE, UPDATE_RULE
  FROM information_schema.REFERENTIAL_CONSTRAINTS`
-	counterSQL    = `SELECT COALESCE(MAX(AUTO_INCREMENT), 0) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
-	showObjectSQL = "SHOW CREATE %s %s"
+	liveHistogramsSQL = `SELECT SCHEMA_NAME, TABLE_NAME, COLUMN_NAME, HISTOGRAM->>'$."number-of-buckets-specified"'
+ FROM information_schema.COLUMN_STATISTICS ORDER BY 1, 2, 3`
+	routineGrantsSQL = `SELECT Routine_type, Db, Routine_name, User, Host, UPPER(REPLACE(Proc_priv, 'Grant', 'Grant option'))
+ FROM mysql.procs_priv WHERE Proc_priv <> '' ORDER BY User, Host`
+	distrustsFunctionsSQL = `SELECT @@GLOBAL.log_bin AND NOT @@GLOBAL.log_bin_trust_function_creators`
+	counterSQL            = `SELECT COALESCE(MAX(AUTO_INCREMENT), 0) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
+	showObjectSQL         = "SHOW CREATE %s %s"
 	// holdersSQL lists the locks that other sessions have on tables. The event tells a lock from a later one of the same session.
 	holdersSQL = `SELECT l.OBJECT_SCHEMA, l.OBJECT_NAME, t.PROCESSLIST_ID, l.OWNER_EVENT_ID,
  CONCAT_WS('@', t.PROCESSLIST_USER, t.PROCESSLIST_HOST)
@@ -32,6 +37,14 @@ const (
 	// orphansSQL counts rows without a parent. It locks no row, and gives up on a large table.
 	orphansSQL = "SELECT /*+ MAX_EXECUTION_TIME(10000) */ COUNT(*) FROM %s c WHERE %s AND NOT EXISTS (SELECT 1 FROM %s p WHERE %s)"
 )
+
+// bodiesSQL list the kind, the database, the name and the body of all objects.
+var bodiesSQL = []string{
+	`SELECT 'view', TABLE_SCHEMA, TABLE_NAME, COALESCE(VIEW_DEFINITION, '') FROM information_schema.VIEWS ORDER BY 2, 3`,
+	`SELECT LOWER(ROUTINE_TYPE), ROUTINE_SCHEMA, ROUTINE_NAME, COALESCE(ROUTINE_DEFINITION, '') FROM information_schema.ROUTINES ORDER BY 2, 3`,
+	`SELECT 'trigger', TRIGGER_SCHEMA, TRIGGER_NAME, ACTION_STATEMENT FROM information_schema.TRIGGERS ORDER BY 2, 3`,
+	`SELECT 'event', EVENT_SCHEMA, EVENT_NAME, EVENT_DEFINITION FROM information_schema.EVENTS ORDER BY 2, 3`,
+}
 
 // The plan is kept on the server, and so on its replicas, for as long as it is carried out.
 const (
@@ -48,6 +61,8 @@ var makePlanSQL = []string{
 // Rows, and how tables get into place.
 const (
 	insertSQL       = "%s INTO %s (%s) VALUES "
+	parameterSQL    = "CAST(? AS BINARY)"
+	packetLimitSQL  = "SELECT @@SESSION.max_allowed_packet"
 	makeLiveKeysSQL = `CREATE TEMPORARY TABLE %s ENGINE = InnoDB AS SELECT %s FROM %s LIMIT 0`
 	deleteByKeysSQL = `DELETE t FROM %s k STRAIGHT_JOIN %s t FORCE INDEX (%s) ON %s`
 	emptyKeysSQL    = `DELETE FROM %s`

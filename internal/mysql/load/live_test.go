@@ -24,6 +24,7 @@ type undoing struct {
 	*testenv.Server
 	choice restore.Choice
 	told   chan snapshot.Note
+	tell   func(snapshot.Note) // hears the notes in place of told
 }
 
 func chosen(t *testing.T, store object.Store, codec *snapshot.Codec) restore.Choice {
@@ -53,7 +54,7 @@ func shopInUse(t *testing.T) undoing {
 	store := objecttest.NewMemory()
 	take(t, s, store, codec)
 	do(t, s, "UPDATE a.orders SET total = 0", "INSERT INTO a.orders VALUES (7, 1, 70, NULL)", "DELETE FROM a.audit")
-	return undoing{s, chosen(t, store, codec), make(chan snapshot.Note, 100)}
+	return undoing{Server: s, choice: chosen(t, store, codec), told: make(chan snapshot.Note, 100)}
 }
 
 var ordersID = snapshot.TableID{Database: "a", Name: "orders"}
@@ -63,7 +64,11 @@ func orders(replace bool) restore.Selection {
 }
 
 func (u undoing) open(ctx context.Context, part restore.Selection) (*Live, bool, error) {
-	return OpenLive(ctx, mysql.Config{Addr: u.Addr(), Account: loader}, Options{Workers: 2, Tell: func(n snapshot.Note) { u.told <- n }}, part)
+	tell := u.tell
+	if tell == nil {
+		tell = func(n snapshot.Note) { u.told <- n }
+	}
+	return OpenLive(ctx, mysql.Config{Addr: u.Addr(), Account: loader}, Options{Workers: 2, Tell: tell}, part)
 }
 
 // restore restores a part, and returns the texts of its notes.
@@ -196,8 +201,7 @@ func TestALongTransactionIsWaitedForWithoutStallingOthers(t *testing.T) {
 		case err := <-ended:
 			require.FailNow(t, "it did not wait", "%v", err)
 		case n := <-u.told:
-			assert.Contains(t, n.Text, "uses a.item in a long statement or transaction")
-			waiting = true
+			waiting = strings.Contains(n.Text, "uses a.item in a long statement or transaction")
 		case <-time.After(10 * time.Millisecond):
 			require.Empty(t, words(t, u.Server, "SELECT OBJECT_NAME FROM performance_schema.metadata_locks WHERE LOCK_STATUS = 'PENDING' "+
 				"AND OBJECT_SCHEMA = 'a'"), "clients would queue behind it")
@@ -275,7 +279,7 @@ func TestAPartArrivesInSmallTransactionsAndOnlyAtAMaster(t *testing.T) {
 // horrorsSurviveInUse restores the snapshot's databases over the server's own, and compares a new snapshot with it.
 func horrorsSurviveInUse(t *testing.T, s *testenv.Server, store object.Store, codec *snapshot.Codec, want snapshot.Manifest,
 	schema snapshot.Schema) {
-	u := undoing{s, chosen(t, store, codec), make(chan snapshot.Note, 100)}
+	u := undoing{Server: s, choice: chosen(t, store, codec), told: make(chan snapshot.Note, 100)}
 	do(t, s, "SET GLOBAL super_read_only = OFF", "SET GLOBAL log_bin_trust_function_creators = ON", "DROP DATABASE horrors")
 	defer do(t, s, "SET GLOBAL log_bin_trust_function_creators = DEFAULT")
 	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"horrors"}})
@@ -295,6 +299,6 @@ func TestADatabaseIsRenamedInNamesAlone(t *testing.T) {
 		"SET @a = 'shop.orders' -- it's shop.orders\n":        "SET @a = 'shop.orders' -- it's shop.orders\n",
 		"/* it's */ DELETE FROM shop.orders, myshop.orders":   "/* it's */ DELETE FROM `old`.orders, myshop.orders",
 	} {
-		assert.Equal(t, want, requalify(statement, "shop", "old", members))
+		assert.Equal(t, want, databaseCopy{from: "shop", to: "old", members: members}.requalify(snapshot.Object{Create: statement}))
 	}
 }

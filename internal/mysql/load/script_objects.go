@@ -169,8 +169,6 @@ func (w *scriptWriter) views(views []snapshot.Object) {
 	}
 }
 
-const quotedName = "`(?:[^`]|``)*`"
-
 // namesIn returns the tables and views that a view reads, and the quoted names of the columns that it reads of any of them.
 // The server prints a view's text with every name quoted, a table with its database and a column with its table.
 func namesIn(create string) (tables []snapshot.TableID, columns []string) {

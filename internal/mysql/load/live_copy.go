@@ -1,0 +1,183 @@
+package load
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// This file keeps a copy under another name from writing to the original, or to anything else that is in use.
+
+// checkCopy refuses to copy a table whose rows are those of other tables. A MERGE table within a copied database follows the copy.
+func (p *planner) checkCopy() error {
+	for _, t := range p.job.Schema.Tables {
+		merges := strings.EqualFold(t.Engine, "MRG_MyISAM")
+		if p.Part.Renames() && (strings.EqualFold(t.Engine, "FEDERATED") ||
+			merges && (p.Part.As.Name != "" || indexUnquoted(p.restored[t.ID()].tail, ".") >= 0)) {
+			return fmt.Errorf("%s has the engine %s, so a copy of it would write to the original's rows: "+
+				"restore copies of the tables that hold rows, one by one", t.ID(), t.Engine)
+		}
+	}
+	return nil
+}
+
+// databaseCopy judges the views, routines, triggers and events of a database that is restored under another name.
+type databaseCopy struct {
+	from, to string
+	// members are the names of the database's tables and objects, and columns those of its columns, in lower case.
+	members, columns map[string]bool
+	live             catalog
+	// folds says that the server compares the names of databases in any case.
+	folds bool
+}
+
+// copyObjects makes the job's objects those of the database's copy, and leaves out those that could write outside it.
+func (p *planner) copyObjects() {
+	c := databaseCopy{from: p.Part.Databases[0], to: p.Part.As.Database, members: map[string]bool{}, columns: map[string]bool{}, live: p.live,
+		folds: !slices.Contains([]string{"", "0"}, p.job.Schema.Settings["lower_case_table_names"])}
+	for id, d := range p.restored {
+		c.members[strings.ToLower(id.Name)] = true
+		for _, item := range d.items {
+			c.columns[strings.ToLower(columnOf(item))] = true
+		}
+	}
+	for _, o := range p.objects {
+		c.members[strings.ToLower(o.Name)] = c.members[strings.ToLower(o.Name)] || o.Kind != "trigger" && o.Kind != "event"
+	}
+	for i, o := range p.objects {
+		p.objects[i].Database, p.objects[i].Create = c.to, c.requalify(o)
+	}
+	var left []snapshot.Object
+	for before := -1; before < len(left); { // what uses one that is left out would not work
+		before = len(left)
+		p.objects = slices.DeleteFunc(p.objects, func(o snapshot.Object) bool {
+			why := c.whyUnsafe(o, left)
+			if why != "" {
+				left = append(left, o)
+				p.note(fmt.Sprintf("the copy has no %s %s.%s, so that it cannot write outside itself: %s", o.Kind, o.Database, o.Name, why),
+					inDatabase(o))
+			}
+			return why != ""
+		})
+	}
+	for i, o := range p.objects {
+		if o.Kind != "view" {
+			continue
+		}
+		// A view reads with its user's privileges, for its definer may have none on the copy.
+		p.objects[i].Create = strings.Replace(o.Create, " SQL SECURITY DEFINER VIEW ", " SQL SECURITY INVOKER VIEW ", 1)
+		if tokens, _ := tokensOf(o); len(c.outside(tokens)) > 0 {
+			p.objects[i].Create = readOnlyView(p.objects[i].Create)
+			p.note(fmt.Sprintf("view %s.%s of the copy is read-only, for it reads %s", o.Database, o.Name, c.outside(tokens)[0].id), "")
+		}
+	}
+}
+
+// tokensOf reads an object's statement as the session of its maker did.
+func tokensOf(o snapshot.Object) (tokens []sqltext.Token, certain bool) {
+	modes := strings.Split(o.SQLMode, ",")
+	return sqltext.Tokens(o.Create, sqltext.Mode{ANSIQuotes: slices.Contains(modes, "ANSI_QUOTES"),
+		NoBackslashEscapes: slices.Contains(modes, "NO_BACKSLASH_ESCAPES"), OtherCharset: o.Charset != "" && !strings.HasPrefix(o.Charset, "utf8")})
+}
+
+// dotted is two names with a dot between them: a database and its member, or a table and its column.
+type dotted struct {
+	id    snapshot.TableID
+	first sqltext.Token
+	// called says that CALL is before it, and bracket that one follows it.
+	called, bracket bool
+}
+
+// dottedIn returns a statement's dotted names. Of three names it returns the first two.
+func (c databaseCopy) dottedIn(tokens []sqltext.Token) (all []dotted) {
+	for i := 1; i+2 < len(tokens); i++ {
+		id := snapshot.TableID{Database: tokens[i].Name(), Name: tokens[i+2].Name()}
+		if !tokens[i+1].Is(".") || tokens[i-1].Is(".") || id.Database == "" || id.Name == "" {
+			continue
+		}
+		if c.folds {
+			id = snapshot.TableID{Database: strings.ToLower(id.Database), Name: strings.ToLower(id.Name)}
+		}
+		all = append(all, dotted{id, tokens[i], tokens[i-1].Is("CALL"), sqltext.Begins(tokens[i+3:], "(")})
+	}
+	return all
+}
+
+// requalify names the copy wherever a statement names a member of the original. It leaves strings and comments alone, and the
+// columns of a table that is named like the database.
+func (c databaseCopy) requalify(o snapshot.Object) string {
+	tokens, _ := tokensOf(o)
+	var out strings.Builder
+	done := 0
+	for _, d := range c.dottedIn(tokens) {
+		if d.id.Database == c.from && c.members[strings.ToLower(d.id.Name)] {
+			out.WriteString(o.Create[done:d.first.At] + sqltext.Identifier(c.to))
+			done = d.first.End()
+		}
+	}
+	return out.String() + o.Create[done:]
+}
+
+// outside returns what a statement names in other databases. Of the server's own only procedures count, for one runs any text.
+func (c databaseCopy) outside(tokens []sqltext.Token) []dotted {
+	return slices.DeleteFunc(c.dottedIn(tokens), func(d dotted) bool {
+		switch database := d.id.Database; {
+		case database == c.to:
+			return true
+		case d.called:
+			return false
+		case slices.Contains([]string{"information_schema", "performance_schema", "mysql", "sys"}, strings.ToLower(database)):
+			return true
+		case d.bracket || hasKey(c.live.isView, d.id):
+			return false
+		default:
+			return c.columns[strings.ToLower(d.id.Name)] || database != c.from && !slices.Contains(c.live.databases, database)
+		}
+	})
+}
+
+// whyUnsafe says how a requalified object could write outside the copy, or which of those that are left out it uses. It errs on
+// the side of unsafe, and is empty for a safe one.
+func (c databaseCopy) whyUnsafe(o snapshot.Object, left []snapshot.Object) string {
+	tokens, certain := tokensOf(o)
+	if !certain {
+		return "its text cannot be read for certain"
+	}
+	writes := false
+	for i := 1; i < len(tokens); i++ {
+		t, before, bracket := tokens[i], tokens[i-1], sqltext.Begins(tokens[i+1:], "(")
+		switch {
+		case t.Is("PREPARE") && !before.Is("."), t.Is("JAVASCRIPT") && before.Is("LANGUAGE"):
+			return "it runs statements from strings"
+		case t.Is("DATABASE", "SCHEMA") && before.Is("DROP", "ALTER"):
+			return "it changes a database"
+		case t.Is("INSERT", "REPLACE", "TRUNCATE") && !bracket, t.Is("UPDATE", "DELETE", "CALL", "CREATE", "ALTER", "DROP", "RENAME"):
+			writes = writes || !before.Is("BEFORE", "AFTER", ".")
+		}
+		called := bracket || before.Is("CALL") || i >= 3 && before.Is(".") && tokens[i-3].Is("CALL")
+		for _, l := range left {
+			if strings.EqualFold(t.Name(), l.Name) && (l.Kind == "view" || called && isRoutine(l)) {
+				return "it uses " + l.Kind + " " + l.Name
+			}
+		}
+	}
+	for _, d := range c.outside(tokens) {
+		if writes || d.bracket || d.id.Database == c.from {
+			return "it names " + d.id.String()
+		}
+	}
+	return ""
+}
+
+// readOnlyView returns a view through which nothing can be written: that is so for one with a temporary table.
+func readOnlyView(create string) string {
+	for _, algorithm := range []string{"UNDEFINED", "MERGE"} {
+		if rest, found := strings.CutPrefix(create, "CREATE ALGORITHM="+algorithm); found {
+			create = "CREATE ALGORITHM=TEMPTABLE" + rest
+		}
+	}
+	return strings.TrimSuffix(strings.TrimSuffix(create, " WITH CASCADED CHECK OPTION"), " WITH LOCAL CHECK OPTION")
+}

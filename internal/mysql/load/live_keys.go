@@ -1,0 +1,170 @@
+package load
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/cascade"
+)
+
+// foreignKey is a foreign key that a plan looks at or makes.
+type foreignKey cascade.Key
+
+// foreignKeys returns the foreign keys in the definition of a table.
+func foreignKeys(table snapshot.TableID, d definition) (keys []foreignKey) {
+	for _, k := range cascade.KeysOf(table, d.String()) {
+		keys = append(keys, foreignKey(k))
+	}
+	return keys
+}
+
+// add is the statement that makes the key. With foreign_key_checks off it changes the definition alone.
+func (k foreignKey) add() string { return fmt.Sprintf(alterSQL, quoteID(k.Child), k.clause()) }
+
+func (k foreignKey) clause() string {
+	list := func(columns []string) string {
+		quoted := make([]string, len(columns))
+		for i, column := range columns {
+			quoted[i] = sqltext.Identifier(column)
+		}
+		return strings.Join(quoted, ", ")
+	}
+	clause := fmt.Sprintf("ADD CONSTRAINT %s FOREIGN KEY (%s) REFERENCES %s (%s)", sqltext.Identifier(k.Name), list(k.Columns),
+		quoteID(k.Parent), list(k.ParentColumns))
+	if k.OnDelete != "" {
+		clause += " ON DELETE " + string(k.OnDelete)
+	}
+	if k.OnUpdate != "" {
+		clause += " ON UPDATE " + string(k.OnUpdate)
+	}
+	return clause
+}
+
+// actsAs reports whether two keys of a table on the same columns do the same.
+func (k foreignKey) actsAs(other foreignKey) bool {
+	same := func(a, b sqltext.Action) bool { return a == b || !a.ChangesRows() && !b.ChangesRows() }
+	return k.Parent == other.Parent && slices.Equal(k.ParentColumns, other.ParentColumns) && same(k.OnDelete, other.OnDelete) &&
+		same(k.OnUpdate, other.OnUpdate)
+}
+
+// orphans is the query that counts the child's rows whose parent is missing.
+func (k foreignKey) orphans() string {
+	var given, equal []string
+	for i, column := range k.Columns {
+		column = sqltext.Identifier(column)
+		given, equal = append(given, "c."+column+" IS NOT NULL"), append(equal, "p."+sqltext.Identifier(k.ParentColumns[i])+" = c."+column)
+	}
+	return fmt.Sprintf(orphansSQL, quoteID(k.Child), strings.Join(given, " AND "), quoteID(k.Parent), strings.Join(equal, " AND "))
+}
+
+// misfit says why MySQL would refuse the key between tables with these definitions. It is empty if no reason is known.
+func (k foreignKey) misfit(child, parent definition) string {
+	for i, column := range k.ParentColumns {
+		from, _ := keyTypeOf(child, k.Columns[i])
+		switch to, there := keyTypeOf(parent, column); {
+		case !there:
+			return fmt.Sprintf("%s has no column %s", k.Parent, column)
+		case from.clashes(to):
+			return fmt.Sprintf("%s.%s is %s and %s.%s is %s", k.Child, k.Columns[i], from, k.Parent, column, to)
+		}
+	}
+	var primary []string // InnoDB appends it to every index
+	for _, item := range parent.items {
+		if strings.HasPrefix(item, "PRIMARY KEY ") {
+			primary = indexColumns(item)
+		}
+	}
+	for _, item := range parent.items {
+		if keyName(item) == "" && !strings.HasPrefix(item, "PRIMARY KEY ") {
+			continue
+		}
+		columns := slices.Concat(indexColumns(item), slices.DeleteFunc(slices.Clone(primary), func(c string) bool {
+			return slices.Contains(indexColumns(item), c)
+		}))
+		if slices.EqualFunc(columns[:min(len(columns), len(k.ParentColumns))], k.ParentColumns, strings.EqualFold) {
+			return ""
+		}
+	}
+	return fmt.Sprintf("%s has no index on %s", k.Parent, strings.Join(k.ParentColumns, ", "))
+}
+
+// indexColumns returns the columns of an index's item.
+func indexColumns(item string) (columns []string) {
+	tokens, _ := sqltext.Tokens(item, sqltext.Mode{})
+	for i := 1; i < len(tokens); i++ {
+		if tokens[i].Kind == sqltext.QuotedName && tokens[i-1].Is("(", ",") {
+			columns = append(columns, tokens[i].Name())
+		}
+	}
+	return columns
+}
+
+// keyType is what must be alike at both ends of a foreign key: an integer's size and sign, or a string's character set and
+// collation. It is zero for other types, and the collation is empty where the definition does not name it.
+type keyType struct{ base, collation string }
+
+func (t keyType) String() string { return cmp.Or(t.collation, t.base) }
+
+func (t keyType) clashes(other keyType) bool {
+	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
+	return differ(t.base, other.base) || differ(t.collation, other.collation)
+}
+
+func keyTypeOf(d definition, column string) (t keyType, there bool) {
+	at := slices.IndexFunc(d.items, func(item string) bool { return strings.EqualFold(columnOf(item), column) })
+	if at < 0 {
+		return t, false
+	}
+	item := d.items[at]
+	if expression := indexUnquoted(item, " GENERATED "); expression >= 0 {
+		item = item[:expression]
+	}
+	switch kind := sqltext.Head(item, sqltext.Mode{}, 2)[1]; {
+	case kind.Is("tinyint", "smallint", "mediumint", "int", "bigint"):
+		if t.base = kind.Text; indexUnquoted(item, " unsigned") >= 0 {
+			t.base += " unsigned"
+		}
+	case kind.Is("char", "varchar"):
+		if t = (keyType{wordAfter(item, " CHARACTER SET "), wordAfter(item, " COLLATE ")}); t.base == "" {
+			t = keyType{wordAfter(d.tail, " CHARSET="), cmp.Or(t.collation, tableCollation(d))}
+		}
+	}
+	if t.base == "utf8" { // its name before 8.0.30
+		t = keyType{base: "utf8mb3"}
+	}
+	return t, true
+}
+
+// noteRelatives names the tables that stay as they are, although foreign keys tie their rows to restored ones.
+func (p *planner) noteRelatives() {
+	graph := cascade.GraphOf(slices.Concat(p.job.Schema.Tables, p.job.Others))
+	graph.Add(p.live.references...)
+	for _, id := range sortedIDs(p.restored) {
+		reached := map[snapshot.TableID]bool{}
+		for _, c := range slices.Concat(graph.Follow(cascade.Change{Table: id, Deletes: true}), graph.Follow(cascade.Change{Table: id})) {
+			if !hasKey(p.restored, c.Table) && hasKey(p.live.isView, c.Table) && !hasKey(p.keptAs, c.Table) {
+				reached[c.Table] = true
+			}
+		}
+		if len(reached) > 0 {
+			p.note(fmt.Sprintf("rows that a DELETE or UPDATE in %s removed or changed by a foreign key's cascade do not come back in %s: "+
+				"restore these tables too if you need those rows", id, listed(sortedIDs(reached))), "")
+		}
+	}
+	staying := map[snapshot.TableID]bool{}
+	for _, k := range p.keys {
+		for _, id := range []snapshot.TableID{k.Child, k.Parent} {
+			if !hasKey(p.restored, id) && hasKey(p.live.isView, id) {
+				staying[id] = true
+			}
+		}
+	}
+	if len(staying) > 0 {
+		p.note(fmt.Sprintf("foreign keys tie the restored tables to others that are not restored, so rows may be left without their parent: %s",
+			listed(sortedIDs(staying))), "")
+	}
+}

@@ -1,0 +1,175 @@
+package load
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// This file says what a replaced table has gained since the restored point, and so loses.
+
+// member is a column, an index or a check of a table.
+type member struct {
+	kind, name string // the kind as ALTER TABLE … DROP has it
+	item       string
+}
+
+const kindColumn = "COLUMN"
+
+func (m member) String() string { return strings.TrimSpace(strings.ToLower(m.kind) + " " + m.name) }
+
+func (m member) is(other member) bool {
+	return m.kind == other.kind && strings.EqualFold(m.name, other.name)
+}
+
+// drop is the clause that removes it.
+func (m member) drop() string {
+	if m.name == "" {
+		return "DROP " + m.kind
+	}
+	return "DROP " + m.kind + " " + sqltext.Identifier(m.name)
+}
+
+// membersOf returns the members of the table from, as they are named once it is the table to.
+func membersOf(d definition, from, to snapshot.TableID) (all []member) {
+	for _, item := range d.inheriting().items {
+		switch name, rest := cutCheck(item); {
+		case columnOf(item) != "":
+			all = append(all, member{kindColumn, columnOf(item), item})
+		case keyName(item) != "":
+			all = append(all, member{"INDEX", sqltext.Name(keyName(item)), item})
+		case strings.HasPrefix(item, "PRIMARY KEY "):
+			all = append(all, member{"PRIMARY KEY", "", item})
+		case name != "":
+			name = followed(name, "_chk_", from, to)
+			all = append(all, member{kindCheck, name, "CONSTRAINT " + sqltext.Identifier(name) + " " + rest})
+		}
+	}
+	return all
+}
+
+// meaning returns the tokens of an item or of options without what two servers spell differently for one definition: a
+// character set that a collation implies, the table's own collation, and the introducers of strings.
+func meaning(text, collation string) (words []string) {
+	tokens, _ := sqltext.Tokens(text, sqltext.Mode{})
+	for i := 0; i < len(tokens); i++ {
+		switch rest := tokens[i:]; {
+		case len(rest) > 3 && sqltext.Begins(rest, "CHARACTER SET") && rest[3].Is("COLLATE"):
+			i += 2
+		case sqltext.Begins(rest, "COLLATE "+collation):
+			i++
+		case len(rest) > 1 && rest[0].Text[0] == '_' && rest[1].Kind == sqltext.Literal:
+		default:
+			words = append(words, rest[0].Text)
+		}
+	}
+	return words
+}
+
+// noteLater compares a live table with the restored one that takes over from it.
+func (p *planner) noteLater(former, to snapshot.TableID) {
+	now, known := p.live.definitions[former]
+	if !known {
+		p.note(fmt.Sprintf("the definition of %s cannot be read, so it is not known which later columns and indexes it loses", former), "")
+		return
+	}
+	then := p.restored[to]
+	has, had := membersOf(now, former, to), membersOf(then, to, to)
+	var later, changed, again []member
+	var adds, changes, drops []string
+	for _, m := range has {
+		switch at := slices.IndexFunc(had, m.is); {
+		case at < 0:
+			later, adds = append(later, m), append(adds, "ADD "+m.item)
+		case slices.Equal(meaning(m.item, tableCollation(now)), meaning(had[at].item, tableCollation(then))):
+		case m.kind == kindColumn:
+			changed, changes = append(changed, m), append(changes, "MODIFY "+m.item)
+		default:
+			changed, changes = append(changed, m), append(changes, m.drop()+", ADD "+m.item)
+		}
+	}
+	for _, m := range had {
+		if !slices.ContainsFunc(has, m.is) {
+			again, drops = append(again, m), append(drops, m.drop())
+		}
+	}
+	note := func(format string, members []member, clauses []string) {
+		if len(members) > 0 {
+			p.note(fmt.Sprintf(format, to, listed(members)), fmt.Sprintf(alterSQL, quoteID(to), strings.Join(clauses, ", ")))
+		}
+	}
+	note("%s loses what was added after the restored point: %s", later, adds)
+	note("%s loses the later changes of: %s", changed, changes)
+	note("%s gets back what was dropped after the restored point: %s", again, drops)
+	p.noteOptions(to, now, then)
+	for _, m := range later {
+		if m.kind == kindColumn {
+			p.noteUsers(to, m.name)
+		} else if m.kind == kindCheck && !strings.HasPrefix(m.name, to.Name+"_chk_") { // its name must be free for the note's SQL
+			kept := p.keptAs[former]
+			p.After = append(p.After, step{Of: "table " + kept.String(), Done: errNoCheck, SQL: fmt.Sprintf(alterSQL, quoteID(kept), m.drop())})
+		}
+	}
+	restored := p.job.Schema.Tables[slices.IndexFunc(p.job.Schema.Tables, func(t snapshot.Table) bool { return t.ID() == to })]
+	for _, h := range p.live.histograms[former] {
+		if !slices.ContainsFunc(restored.Histograms, func(b snapshot.Histogram) bool { return b.Column == h.Column }) {
+			p.note(fmt.Sprintf("%s loses the later histogram of column %s", to, h.Column),
+				fmt.Sprintf(histogramSQL, quoteID(to), sqltext.Identifier(h.Column), h.Buckets))
+		}
+	}
+}
+
+var counterOption = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
+
+// noteOptions compares the options, and the partitions that follow them on lines of their own.
+func (p *planner) noteOptions(to snapshot.TableID, now, then definition) {
+	options, partitions, _ := strings.Cut(counterOption.ReplaceAllString(now.tail, ""), "\n")
+	oldOptions, oldPartitions, _ := strings.Cut(counterOption.ReplaceAllString(then.tail, ""), "\n")
+	unordered := func(text string) []string { return slices.Sorted(slices.Values(meaning(text, ""))) }
+	if !slices.Equal(unordered(options), unordered(oldOptions)) {
+		p.note(fmt.Sprintf("%s loses its later options,%s, and gets%s", to, options, oldOptions),
+			fmt.Sprintf(alterSQL, quoteID(to), strings.TrimSpace(options)))
+	}
+	switch {
+	case slices.Equal(meaning(partitions, ""), meaning(oldPartitions, "")):
+	case partitions == "":
+		p.note(fmt.Sprintf("%s gets back its partitions", to), fmt.Sprintf(alterSQL, quoteID(to), "REMOVE PARTITIONING"))
+	default:
+		p.note(fmt.Sprintf("%s loses the later changes of its partitions", to),
+			fmt.Sprintf(alterSQL, quoteID(to), strings.ReplaceAll(partitions, "\n", " ")))
+	}
+}
+
+// noteUsers names the objects that stay, and that name both a table and a column that it loses.
+func (p *planner) noteUsers(table snapshot.TableID, column string) {
+	var users []string
+	for _, o := range p.live.bodies {
+		replaced := slices.ContainsFunc(p.objects, func(b snapshot.Object) bool { return b.Kind != "trigger" && nameOf(b) == nameOf(o) }) &&
+			p.Part.Replace
+		if !replaced && mentions(o, table.Name) && mentions(o, column) && (o.Database == table.Database || mentions(o, table.Database)) {
+			users = append(users, nameOf(o))
+		}
+	}
+	if len(users) > 0 {
+		p.note(fmt.Sprintf("these name the column %s, and may fail until %s has it again: %s", column, table, strings.Join(users, ", ")), "")
+	}
+}
+
+// mentions reports whether an object's statement has a name, in whatever role.
+func mentions(o snapshot.Object, name string) bool {
+	tokens, _ := tokensOf(o)
+	return slices.ContainsFunc(tokens, func(t sqltext.Token) bool { return strings.EqualFold(t.Name(), name) })
+}
+
+// listed names things in a sentence.
+func listed[T fmt.Stringer](things []T) string {
+	names := make([]string, len(things))
+	for i, thing := range things {
+		names[i] = thing.String()
+	}
+	return strings.Join(names, ", ")
+}

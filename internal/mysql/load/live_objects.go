@@ -1,0 +1,133 @@
+package load
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// nameOf names an object in a note.
+func nameOf(o snapshot.Object) string { return o.Kind + " " + o.Database + "." + o.Name }
+
+func isRoutine(o snapshot.Object) bool { return o.Kind == "function" || o.Kind == "procedure" }
+
+// planObjects makes the views, routines and events of the selected databases. One that the server has in another form is replaced
+// only on request.
+func (p *planner) planObjects() {
+	for _, o := range p.objects {
+		if o.Kind == "trigger" {
+			continue
+		}
+		o = p.withStatus(o)
+		now, statement := p.live.objects[nameOf(o)], inDatabase(o)
+		isView, taken := p.live.isView[snapshot.TableID{Database: o.Database, Name: o.Name}]
+		switch {
+		case now == awake(o):
+			continue
+		case now != "" && !p.Part.Replace:
+			p.note(nameOf(o)+" stays as it is here; the backup has another form", statement)
+			continue
+		case o.Kind == "view" && taken && !isView:
+			p.lack(nameOf(o), "a table has its name now", statement)
+			continue
+		case o.Kind == "function" && p.live.distrustsFunctions && !declaresSafety(o):
+			p.lack(nameOf(o), "it is not DETERMINISTIC, NO SQL or READS SQL DATA, and log_bin_trust_function_creators is OFF", statement)
+			continue
+		case now != "":
+			p.note(nameOf(o)+" is replaced; this was its form until now", now)
+		}
+		p.Objects = append(p.Objects, o)
+		p.planGrants(o, now != "")
+	}
+}
+
+// withStatus returns an event as enabled or disabled as it is to be. Those of a copy are disabled.
+func (p *planner) withStatus(o snapshot.Object) snapshot.Object {
+	if o.Kind == "event" && p.Part.Renames() {
+		o.AtMaster = snapshot.EventDisabled
+		if at := indexUnquoted(o.Create, " PRESERVE ENABLE "); at >= 0 {
+			o.Create = o.Create[:at] + " PRESERVE DISABLE " + o.Create[at+len(" PRESERVE ENABLE "):]
+		}
+		p.note(fmt.Sprintf("event %s.%s of the copy is disabled", o.Database, o.Name), "")
+	} else if o.Asleep && o.AtMaster == snapshot.EventUnknown {
+		o.AtMaster = snapshot.EventDisabled
+		p.note(fmt.Sprintf("the backup does not know whether event %s.%s was enabled: it is restored disabled", o.Database, o.Name),
+			"ALTER EVENT "+sqltext.Identifier(o.Database, o.Name)+" ENABLE")
+	}
+	return o
+}
+
+// declaresSafety reports whether a function may have a characteristic that a server with a binary log asks for.
+func declaresSafety(o snapshot.Object) bool {
+	tokens, _ := tokensOf(o)
+	for i := range tokens {
+		if tokens[i].Is("DETERMINISTIC") || sqltext.Begins(tokens[i:], "NO SQL") || sqltext.Begins(tokens[i:], "READS SQL") {
+			return true
+		}
+	}
+	return false
+}
+
+// planGrants deals with the privileges on a routine, which DROP takes along. Those of a replaced routine are granted again. Those of
+// one that was gone are left to a person, for they may have been revoked on purpose.
+func (p *planner) planGrants(o snapshot.Object, replaced bool) {
+	if !isRoutine(o) {
+		return
+	}
+	on := grantTarget(o.Kind, o.Database, o.Name)
+	present := p.live.grants[strings.ToLower(on)]
+	if replaced && len(present) > 0 {
+		p.Grants = append(p.Grants, present...)
+		p.note(fmt.Sprintf("the privileges on %s go with it, and are granted again if this account has GRANT OPTION", nameOf(o)),
+			strings.Join(present, "; "))
+	}
+	var former []string
+	for _, grant := range p.job.Grants {
+		if strings.Contains(strings.ToLower(grant), strings.ToLower(on)) {
+			former = append(former, grant)
+		}
+	}
+	if !replaced && len(present) == 0 && len(former) > 0 {
+		p.note(nameOf(o)+" comes back without the privileges that the snapshot has on it", strings.Join(former, "; "))
+	}
+}
+
+// grantTarget is a routine as it stands in GRANT, between the privileges and the account.
+func grantTarget(kind, database, name string) string {
+	return " ON " + strings.ToUpper(kind) + " " + sqltext.Identifier(database, name) + " TO "
+}
+
+// createObjects makes the plan's views, routines and events, but for those that an interrupted attempt or somebody else has made.
+func (l *Live) createObjects(ctx context.Context, cn *sql.Conn, p *placement) error {
+	s := l.server
+	byKind := map[string][]snapshot.Object{}
+	for _, o := range p.Objects {
+		now, err := showObject(ctx, cn, o)
+		if err != nil {
+			return err
+		}
+		if now == "" || now != awake(o) && p.Part.Replace {
+			byKind[o.Kind] = append(byKind[o.Kind], o)
+		}
+	}
+	if err := s.createEach(ctx, cn, slices.Concat(byKind["function"], byKind["procedure"])); err != nil {
+		return err
+	}
+	for _, grant := range p.Grants {
+		if err := exec(ctx, cn, grant); conn.ErrorNumber(err) != 0 {
+			s.note(snapshot.Note{Differs: true, Text: "a privilege on a replaced routine could not be granted again: " + err.Error(), SQL: grant})
+		} else if err != nil {
+			return err
+		}
+	}
+	if err := s.createViews(ctx, cn, byKind["view"]); err != nil {
+		return err
+	}
+	return s.createEach(ctx, cn, byKind["event"])
+}
