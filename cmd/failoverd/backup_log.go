@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/failoverd/failoverd/internal/app/dump"
 	"github.com/failoverd/failoverd/internal/mysql/summary"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
@@ -50,7 +51,8 @@ one DROP or one large DELETE stands out among millions of writes. --all lists ev
 and so do -o json and -o yaml. At the end it names the transactions that destroyed the
 most, each with the restore that brings its tables back.
 
---table also finds DROP, TRUNCATE, RENAME and ALTER of the table, and DROP DATABASE.
+--table also finds DROP, TRUNCATE, RENAME and ALTER of the table, and DROP DATABASE, and
+the changes of other tables that its foreign keys may have cascaded from.
 --min-rows keeps these, for the log does not say how many rows a statement changed.
 Passwords, hashes and the values of rows are never printed.`,
 		Example: `  failoverd backup log shop --around 14:03
@@ -130,6 +132,8 @@ type logFindings struct {
 	Read     int64     `json:"read"`
 	Matched  int64     `json:"matched"`
 	Undo     []logUndo `json:"undo"`
+	// KeysUnknown is why the foreign keys could not be read, so that cascades may be missing.
+	KeysUnknown string `json:"keysUnknown,omitempty"`
 }
 
 // logUndo is a transaction that may be the mistake, and the command that brings back what it destroyed.
@@ -146,11 +150,13 @@ func (c *cli) searchLog(ctx context.Context, l logFlags) error {
 	line := c.newProgressLine()
 	var found logFindings
 	var shown time.Time
+	keys := dump.OpenLogKeys(ctx, l.request.Repository, l.request.Timeline)
 	reader := summary.NewReader(func(t search.Transaction) error {
 		if found.Read++; !streams && time.Since(shown) > pollEvery {
 			shown = time.Now()
 			line.show(fmt.Sprintf("at %s: %s transactions read, %s match", at(t.Committed), groupText(found.Read), groupText(list.Seen)))
 		}
+		keys.Mark(ctx, t)
 		t, matches := l.filter.Apply(t)
 		if !matches {
 			return nil
@@ -175,6 +181,9 @@ func (c *cli) searchLog(ctx context.Context, l logFlags) error {
 	found.Complete, found.Matched = err == nil, list.Seen
 	found.Timeline, found.Begins, found.Ends = scanned.Timeline.Number, scanned.Begins, scanned.Ends
 	found.Gaps, found.LeftOut = append([]string{}, scanned.Gaps...), scanned.LeftOut.String()
+	if keys.Err != nil {
+		found.KeysUnknown = keys.Err.Error()
+	}
 	found.Undo = []logUndo{}
 	for _, t := range list.Suspects() {
 		found.Undo = append(found.Undo, logUndo{t, l.undoCommand(t)})
@@ -192,20 +201,12 @@ func (c *cli) searchLog(ctx context.Context, l logFlags) error {
 // undoCommand is the restore of what a transaction destroyed, from the same stores and timeline.
 func (l logFlags) undoCommand(t search.Transaction) string {
 	var chosen []string
-	for _, change := range t.Changes {
-		tables := l.filter.TablesIn(change)
-		if change.Table != "" {
-			tables = []snapshot.TableID{{Database: change.Database, Name: change.Table}}
-		}
-		if !change.Destroys {
-			continue
-		}
-		for _, id := range tables {
-			chosen = append(chosen, "--table "+listWord(id.String()))
-		}
-		if len(tables) == 0 {
-			chosen = append(chosen, "--database "+listWord(change.Database))
-		}
+	undo := l.filter.Undo(t)
+	for _, id := range undo.Tables {
+		chosen = append(chosen, "--table "+listWord(id.String()))
+	}
+	for _, name := range undo.Databases {
+		chosen = append(chosen, "--database "+listWord(name))
 	}
 	slices.Sort(chosen)
 	words := slices.Concat([]string{"failoverd backup restore", commandWord(l.request.Repository.Product)}, slices.Compact(chosen),

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
 
@@ -66,6 +67,11 @@ func (p *logPrinter) lines(t search.Transaction) string {
 		lines = append(lines, strings.TrimRight(fmt.Sprintf(layout, when, gtid, kind, rows, visible(c.Name())), " "))
 		if c.Statement != "" && (i == len(t.Changes)-1 || t.Changes[i+1].Statement != c.Statement) {
 			lines = append(lines, "    "+console.Cut(visible(c.Statement), 2*pageWidth))
+		}
+		for _, to := range c.Cascades {
+			if !to.Logged {
+				lines = append(lines, fmt.Sprintf(layout, "", "  may cascade to", fmt.Sprintf("%-8s", to.Kind), "?", visible(to.String())))
+			}
 		}
 		when, gtid = "", ""
 	}
@@ -132,6 +138,10 @@ func (p *logPrinter) sayFindings(found logFindings, l logFlags) {
 	for _, g := range found.Gaps {
 		p.say(p.paint(console.Warn, "gap")+": ", visible(g))
 	}
+	if found.KeysUnknown != "" {
+		p.sayf(p.paint(console.Warn, "warning")+": ", "the foreign keys are not known, so their cascades are not shown: %s",
+			visible(found.KeysUnknown))
+	}
 	if found.LeftOut != "" {
 		p.sayf(p.paint(console.Warn, "left out")+": ", "%s did not survive a promotion", found.LeftOut)
 	}
@@ -142,10 +152,25 @@ func (p *logPrinter) sayFindings(found logFindings, l logFlags) {
 		destructive := slices.DeleteFunc(slices.Clone(u.Changes), func(c search.Change) bool { return !c.Destroys })
 		p.printf("\nTo undo %s at %s:\n", changesText(destructive), at(u.Committed))
 		p.printf("  %s\n", u.Command) // not wrapped, for it is to be copied
+		undo := l.filter.Undo(u.Transaction)
+		if len(undo.Cascaded) > 0 {
+			p.sayf("  ", "Foreign keys cascade from it to %s, so the command restores those rows too.", tablesText(undo.Cascaded))
+		}
+		if len(undo.Doubtful) > 0 {
+			p.sayf("  ", "If it changed a column that foreign keys refer to, also give --table for %s.", tablesText(undo.Doubtful))
+		}
 		if len(u.Others) > 0 {
 			p.printf("  The same transaction also did %s.\n", changesText(u.Others))
 		}
 	}
+}
+
+func tablesText(ids []snapshot.TableID) string {
+	var names []string
+	for _, id := range ids {
+		names = append(names, visible(id.String()))
+	}
+	return strings.Join(names, ", ")
 }
 
 // changesText names some changes in a sentence.

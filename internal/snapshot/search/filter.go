@@ -11,7 +11,7 @@ import (
 // Filter says which changes are asked for. The zero value asks for all. Names match in upper and lower case, because
 // statements spell them freely where lower_case_table_names is set.
 type Filter struct {
-	// A change must be of one of Tables or in one of Databases, if there are any.
+	// A change must be of one of Tables or in one of Databases, if there are any, or cascade to such a table.
 	Tables    []snapshot.TableID
 	Databases []string
 	Kinds     []Kind
@@ -24,13 +24,22 @@ func (f Filter) Apply(t Transaction) (Transaction, bool) {
 	all := t.Changes
 	t.Changes = nil
 	for _, c := range all {
-		if f.names(c) && (len(f.Kinds) == 0 || slices.Contains(f.Kinds, c.Kind)) && c.reach() >= f.MinRows {
+		direct := f.names(c) && f.takes(c.Kind) && c.reach() >= f.MinRows
+		c.indirect = !direct && slices.ContainsFunc(c.Cascades, func(to Cascade) bool { return !to.Logged && f.asksFor(to) })
+		if direct || c.indirect {
 			t.Changes = append(t.Changes, c)
 		} else {
 			t.Others = append(t.Others, c)
 		}
 	}
 	return t, len(t.Changes) > 0
+}
+
+func (f Filter) takes(k Kind) bool { return len(f.Kinds) == 0 || slices.Contains(f.Kinds, k) }
+
+// asksFor reports whether the filter names the table of a cascade. MinRows does not count, for nobody has counted its rows.
+func (f Filter) asksFor(to Cascade) bool {
+	return len(f.Tables)+len(f.Databases) > 0 && f.names(Change{Database: to.Database, Table: to.Name}) && f.takes(to.Kind)
 }
 
 func (f Filter) names(c Change) bool {

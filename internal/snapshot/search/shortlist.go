@@ -148,7 +148,8 @@ func (s *Shortlist) Transactions() []Transaction {
 const suspectStatements = 3
 
 // Suspects returns the transactions that are most likely the mistake, in the order of the log: the rarest destructive
-// statements, and the largest update or delete. Beside such statements, a change of one row is no suspect.
+// statements, and the largest update or delete. Beside such statements, a change of one row is no suspect. Changes that
+// only cascade to what was asked for have suspects of their own, so that they hide no other.
 func (s *Shortlist) Suspects() []Transaction {
 	chosen := map[int64]Transaction{}
 	statements, rows := s.ranked()
@@ -157,8 +158,18 @@ func (s *Shortlist) Suspects() []Transaction {
 			chosen[e.place] = e.Transaction
 		}
 	}
-	if len(rows) > 0 {
-		if e := s.groups[rows[0]].largest[0]; e.change.Destroys && (len(chosen) == 0 || e.change.Rows > 1) {
+	alone := len(chosen) == 0
+	for _, indirectly := range []Kind{"", Delete, Update} {
+		at := slices.IndexFunc(rows, func(key groupKey) bool {
+			c := s.groups[key].largest[0].change
+			return c.indirect == (indirectly != "") && (!c.indirect || c.Kind == indirectly)
+		})
+		if at < 0 {
+			continue
+		}
+		// An update seldom cascades, so it is named only for want of another.
+		e := s.groups[rows[at]].largest[0]
+		if e.change.Destroys && (alone || e.change.Rows > 1) && (indirectly != Update || len(chosen) == 0) {
 			chosen[e.place] = e.Transaction
 		}
 	}

@@ -5,6 +5,8 @@ package search
 import (
 	"math"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 // Transaction is what one transaction of the binary log did.
@@ -30,6 +32,18 @@ type Change struct {
 	Statement string `json:"statement,omitempty"`
 	// Destroys says that rows which were there before may be gone or different.
 	Destroys bool `json:"destroys,omitempty"`
+	// Cascades are what foreign keys may have done to other tables because of it. Keys.Mark fills them in.
+	Cascades []Cascade `json:"cascades,omitempty"`
+
+	indirect bool // a Filter asked for it only because of its Cascades
+}
+
+// Cascade is a table in which foreign keys delete or update rows.
+type Cascade struct {
+	snapshot.TableID
+	Kind Kind `json:"kind"`
+	// Logged says that the server logs such rows, as MySQL does since 9.6.
+	Logged bool `json:"logged,omitempty"`
 }
 
 // Kind is the kind of a change.
@@ -48,6 +62,11 @@ const (
 	Account  Kind = "account"
 	Other    Kind = "other"
 )
+
+// Defines reports whether a change of this kind may change a definition.
+func (k Kind) Defines() bool { return k == Create || k == Alter || k == Drop || k == Rename }
+
+func (c Change) id() snapshot.TableID { return snapshot.TableID{Database: c.Database, Name: c.Table} }
 
 // Name is database.table, or the database alone.
 func (c Change) Name() string {

@@ -1,0 +1,68 @@
+package dump
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/search"
+)
+
+// LogKeys marks the cascades in the transactions of a stored binary log, by the foreign keys of the snapshot before each.
+type LogKeys struct {
+	// Err is why the keys were not known for some transaction.
+	Err error
+
+	repository *snapshot.Repository
+	ahead      []snapshot.StoredSnapshot // those that the log has not passed yet
+	keys       search.Keys
+	// redefined is when a definition may last have changed. The first snapshot after that is the last that must be read.
+	redefined, read time.Time
+}
+
+// OpenLogKeys lists the snapshots of a timeline; 0 is the current one.
+func OpenLogKeys(ctx context.Context, repository *snapshot.Repository, timeline uint64) *LogKeys {
+	line, err := repository.Lineage(ctx, timeline)
+	if err != nil {
+		return &LogKeys{Err: err}
+	}
+	held, unread := repository.List(ctx)
+	k := &LogKeys{repository: repository,
+		ahead: slices.DeleteFunc(held, func(s snapshot.StoredSnapshot) bool { return !s.Logical() || !line.Holds(s.Manifest) })}
+	if len(k.ahead) == 0 {
+		k.Err = errors.Join(append(unread, snapshot.ErrNoSnapshot)...)
+	}
+	return k
+}
+
+// Mark takes the next transaction of the log.
+func (k *LogKeys) Mark(ctx context.Context, t search.Transaction) {
+	passed := 0
+	for passed < len(k.ahead) && !k.ahead[passed].Point.After(t.Committed) {
+		passed++
+	}
+	if passed > 0 && !k.read.After(k.redefined) {
+		if err := k.load(ctx, k.ahead[passed-1]); err != nil {
+			k.Err = err
+		}
+	}
+	k.ahead = k.ahead[passed:]
+	if k.redefined.IsZero() || slices.ContainsFunc(t.Changes, func(c search.Change) bool { return c.Kind.Defines() }) {
+		k.redefined = t.Committed // the log before the first transaction is not read
+	}
+	k.keys.Mark(t)
+}
+
+func (k *LogKeys) load(ctx context.Context, s snapshot.StoredSnapshot) error {
+	from, m, err := k.repository.Load(ctx, s)
+	if err != nil {
+		return err
+	}
+	schema, err := snapshot.LoadSchema(ctx, from.Store, k.repository.Codec, m)
+	if err == nil {
+		k.keys, k.read = search.KeysOf(schema, m.Version), m.Point
+	}
+	return err
+}

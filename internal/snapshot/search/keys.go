@@ -1,0 +1,104 @@
+package search
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/cascade"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Keys knows the foreign keys of a snapshot, and follows the statements after it. The zero value knows none.
+type Keys struct {
+	graph cascade.Graph
+	// logged says that the server writes the rows of a cascade to its log, and folds that it keeps names in lower case.
+	logged, folds bool
+	reached       map[cascade.Change][]Cascade
+}
+
+// KeysOf returns the keys of a snapshot from a server of that version.
+func KeysOf(schema snapshot.Schema, version string) Keys {
+	return Keys{graph: cascade.GraphOf(schema.Tables), reached: map[cascade.Change][]Cascade{},
+		logged: topology.ParseVersion(version).AtLeast(9, 6, 0) && schema.Settings["innodb_native_foreign_keys"] != "ON",
+		folds:  schema.Settings["lower_case_table_names"] == "1"}
+}
+
+// Mark takes the next transaction of the log, and fills in the Cascades of its changes.
+func (k Keys) Mark(t Transaction) {
+	if k.graph == nil {
+		return
+	}
+	for i, c := range t.Changes {
+		switch {
+		case c.Kind.Defines():
+			k.redefine(c)
+		case c.Destroys && slices.Contains(dml, c.Kind): // an insert destroys as REPLACE, which deletes
+			for _, to := range k.follow(cascade.Change{Table: k.kept(c.id()), Deletes: c.Kind != Update}) {
+				to.Logged = k.logged && c.Statement == ""
+				if !to.Logged || slices.ContainsFunc(t.Changes, func(o Change) bool { return o.id() == to.TableID && o.Kind == to.Kind }) {
+					t.Changes[i].Cascades = append(t.Changes[i].Cascades, to)
+				}
+			}
+		}
+	}
+}
+
+// follow returns the cascades that a change can have.
+func (k Keys) follow(first cascade.Change) []Cascade {
+	found, known := k.reached[first]
+	if !known && len(k.graph[first.Table]) > 0 {
+		for _, c := range k.graph.Follow(first) {
+			to := Cascade{TableID: c.Table, Kind: Update}
+			if c.Deletes {
+				to.Kind = Delete
+			}
+			found = append(found, to)
+		}
+		k.reached[first] = found
+	}
+	return found
+}
+
+// redefine adds the keys that a statement makes, and forgets those that it drops or whose tables it renames.
+func (k Keys) redefine(c Change) {
+	clear(k.reached)
+	id := k.kept(c.id())
+	dropped := droppedConstraints(c.Statement)
+	gone := func(key cascade.Key) bool {
+		if c.Kind == Drop && c.Destroys || c.Kind == Rename {
+			return key.Child == id || c.Kind == Rename && key.Parent == id || c.Table == "" && key.Child.Database == id.Database
+		}
+		// The name of a key is not known if its statement left it to the server.
+		return key.Child == id && slices.ContainsFunc(dropped, func(name string) bool { return key.Name == "" || strings.EqualFold(name, key.Name) })
+	}
+	for parent, keys := range k.graph {
+		k.graph[parent] = slices.DeleteFunc(keys, gone)
+	}
+	if c.Table != "" && (c.Kind == Create || c.Kind == Alter) {
+		for _, key := range cascade.KeysOf(id, c.Statement+")") { // the last clause of ALTER TABLE ends like an item of a table
+			key.Parent = k.kept(key.Parent)
+			k.graph.Add(key)
+		}
+	}
+}
+
+// droppedConstraints returns the names after DROP FOREIGN KEY and DROP CONSTRAINT.
+func droppedConstraints(statement string) (names []string) {
+	tokens, _ := sqltext.Tokens(statement, sqltext.Mode{})
+	for i, t := range tokens {
+		if sqltext.Begins(tokens[max(0, i-3):i], "DROP FOREIGN KEY") || sqltext.Begins(tokens[max(0, i-2):i], "DROP CONSTRAINT") {
+			names = append(names, t.Name())
+		}
+	}
+	return names
+}
+
+// kept returns a name as the server keeps it.
+func (k Keys) kept(id snapshot.TableID) snapshot.TableID {
+	if k.folds {
+		return snapshot.TableID{Database: strings.ToLower(id.Database), Name: strings.ToLower(id.Name)}
+	}
+	return id
+}

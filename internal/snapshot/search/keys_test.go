@@ -1,0 +1,81 @@
+package search
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+var (
+	ordersID = snapshot.TableID{Database: "a", Name: "orders"}
+	itemsID  = snapshot.TableID{Database: "a", Name: "items"}
+	notesID  = snapshot.TableID{Database: "b", Name: "notes"}
+)
+
+func shopKeys(version string) Keys {
+	return KeysOf(snapshot.Schema{Tables: []snapshot.Table{
+		{Database: "a", Name: "items",
+			Create: "(CONSTRAINT `k` FOREIGN KEY (`o`) REFERENCES `orders` (`id`) ON DELETE CASCADE ON UPDATE CASCADE)"},
+		{Database: "b", Name: "notes", Create: "(CONSTRAINT `k` FOREIGN KEY (`i`) REFERENCES `a`.`items` (`id`) ON DELETE SET NULL)"},
+	}}, version)
+}
+
+func rowsOf(kind Kind, id snapshot.TableID, rows int64) Change {
+	return Change{Kind: kind, Database: id.Database, Table: id.Name, Rows: rows, Destroys: true}
+}
+
+// undoOf returns the undo of a transaction, as a search for one table finds it.
+func undoOf(t *testing.T, keys Keys, asked snapshot.TableID, changes ...Change) Undo {
+	t.Helper()
+	filter, transaction := Filter{Tables: []snapshot.TableID{asked}}, Transaction{Changes: changes}
+	keys.Mark(transaction)
+	transaction, matches := filter.Apply(transaction)
+	require.True(t, matches)
+	return filter.Undo(transaction)
+}
+
+func TestUndoHasTheTablesOfAnUnloggedCascade(t *testing.T) {
+	keys, all := shopKeys("8.4.6"), []snapshot.TableID{ordersID, itemsID, notesID}
+	for _, asked := range all {
+		assert.Equal(t, all, undoOf(t, keys, asked, rowsOf(Delete, ordersID, 9)).Tables, asked)
+	}
+	assert.Equal(t, Undo{Tables: all[:1], Doubtful: all[1:2]}, undoOf(t, keys, ordersID, rowsOf(Update, ordersID, 9)))
+}
+
+func TestUndoHasOnlyTheTablesThatALoggedCascadeChanged(t *testing.T) {
+	for _, asked := range []snapshot.TableID{ordersID, itemsID} {
+		undo := undoOf(t, shopKeys("9.7.0"), asked, rowsOf(Delete, ordersID, 9), rowsOf(Delete, itemsID, 9))
+		assert.ElementsMatch(t, []snapshot.TableID{ordersID, itemsID}, undo.Tables)
+	}
+}
+
+func TestKeysFollowTheStatementsOfTheLog(t *testing.T) {
+	keys := shopKeys("8.0.40")
+	after := func(c Change) []snapshot.TableID {
+		keys.Mark(Transaction{Changes: []Change{c}})
+		return undoOf(t, keys, ordersID, rowsOf(Delete, ordersID, 9)).Cascaded
+	}
+	assert.Equal(t, []snapshot.TableID{itemsID}, after(Change{Kind: Drop, Database: "b", Destroys: true}))
+	assert.Empty(t, after(Change{Kind: Alter, Database: "a", Table: "items", Statement: "ALTER TABLE items DROP FOREIGN KEY k"}))
+	assert.Equal(t, []snapshot.TableID{itemsID}, after(Change{Kind: Alter, Database: "a", Table: "items",
+		Statement: "alter table items add foreign key (o) references orders (id) on delete cascade"}))
+	assert.Empty(t, after(Change{Kind: Drop, Database: "a", Table: "items", Destroys: true}))
+}
+
+func TestChangesOfAParentHideNoSuspectOfTheChild(t *testing.T) {
+	keys, filter, list := shopKeys("8.4.6"), Filter{Tables: []snapshot.TableID{itemsID}}, Shortlist{}
+	for _, c := range []Change{rowsOf(Update, ordersID, 900), rowsOf(Delete, ordersID, 90), rowsOf(Update, itemsID, 9)} {
+		transaction := Transaction{Changes: []Change{c}}
+		keys.Mark(transaction)
+		transaction, _ = filter.Apply(transaction)
+		list.Add(transaction)
+	}
+	var rows []int64
+	for _, suspect := range list.Suspects() {
+		rows = append(rows, suspect.Changes[0].Rows)
+	}
+	assert.Equal(t, []int64{90, 9}, rows)
+}

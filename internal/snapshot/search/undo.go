@@ -1,0 +1,58 @@
+package search
+
+import (
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// Undo is what must be restored to undo a transaction.
+type Undo struct {
+	Tables    []snapshot.TableID
+	Databases []string
+	// Cascaded are those of Tables that are there because a foreign key leads to them.
+	Cascaded []snapshot.TableID
+	// Doubtful are not in Tables. They have changed only if an update changed a column that their foreign keys refer to, which few do.
+	Doubtful []snapshot.TableID
+}
+
+// Undo returns what a transaction from Apply destroyed, as far as the filter asks for it, with both ends of its cascades.
+func (f Filter) Undo(t Transaction) (u Undo) {
+	causes := slices.Clone(t.Changes)
+	for _, c := range t.Others {
+		if slices.ContainsFunc(c.Cascades, func(to Cascade) bool {
+			return to.Logged && slices.ContainsFunc(t.Changes, func(asked Change) bool { return asked.id() == to.TableID })
+		}) {
+			causes = append(causes, c)
+		}
+	}
+	for _, c := range causes {
+		switch {
+		case !c.Destroys:
+		case c.Table != "":
+			u.Tables = append(u.Tables, c.id())
+		case len(f.TablesIn(c)) > 0:
+			u.Tables = append(u.Tables, f.TablesIn(c)...)
+		default:
+			u.Databases = append(u.Databases, c.Database)
+		}
+	}
+	var doubtful []snapshot.TableID
+	for _, c := range causes {
+		for _, to := range c.Cascades {
+			switch {
+			case slices.Contains(u.Tables, to.TableID):
+			case c.Kind != Update || to.Logged || f.asksFor(to):
+				u.Tables, u.Cascaded = append(u.Tables, to.TableID), append(u.Cascaded, to.TableID)
+			default:
+				doubtful = append(doubtful, to.TableID)
+			}
+		}
+	}
+	for _, id := range doubtful {
+		if !slices.Contains(u.Tables, id) && !slices.Contains(u.Doubtful, id) {
+			u.Doubtful = append(u.Doubtful, id)
+		}
+	}
+	return u
+}
