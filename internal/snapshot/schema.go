@@ -62,6 +62,8 @@ type Table struct {
 	// information_schema says of columns and checks. A drill compares it; empty in older snapshots.
 	Proof      string      `json:"proof,omitempty"`
 	Histograms []Histogram `json:"histograms,omitempty"`
+	// Members has an entry for each column whose members Create may not show exactly. Snapshots up to 0.3.0 have none.
+	Members []Members `json:"members,omitempty"`
 }
 
 // Histogram is how ANALYZE TABLE was asked for the statistics of a column. A restore computes them again.

@@ -21,11 +21,17 @@ import (
 // shipAll ships until the store has all that the server executed.
 func shipAll(t *testing.T, s *testenv.Server, store object.Store, codec *snapshot.Codec, start topology.GTIDSet, size int) {
 	t.Helper()
-	want := executed(t, s)
+	shipLog(t, NewReader(configOf(s)), executed(t, s), store, codec, start, size)
+}
+
+// shipLog ships until the store has the wanted transactions.
+func shipLog(t *testing.T, log binlog.Log, want topology.GTIDSet, store object.Store, codec *snapshot.Codec, start topology.GTIDSet,
+	size int) {
+	t.Helper()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), time.Minute, errors.New("the store does not get everything"))
 	defer cancel()
 	var last binlog.Shipped
-	err := binlog.Ship(ctx, binlog.ShipRequest{Log: NewReader(configOf(s)), Store: store, Codec: codec, Product: "shop", Epoch: func() uint64 {
+	err := binlog.Ship(ctx, binlog.ShipRequest{Log: log, Store: store, Codec: codec, Product: "shop", Epoch: func() uint64 {
 		return 1
 	}, Starts: []topology.GTIDSet{start},
 		Every: 100 * time.Millisecond, Bytes: size, Report: func(now binlog.Shipped) {

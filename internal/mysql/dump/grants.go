@@ -25,7 +25,13 @@ func Grants(a mysql.Account) []string {
 		"CREATE USER IF NOT EXISTS " + who + " IDENTIFIED BY " + sqltext.String(a.Password),
 		"GRANT " + privileges + " ON *.* TO " + who,
 		"GRANT " + dynamicPrivileges + " ON *.* TO " + who,
+		grantTemporary(a),
 	}
+}
+
+// grantTemporary lets the account read snapshot.Members. Accounts of earlier releases lack it, and only the snapshots that need it say so.
+func grantTemporary(a mysql.Account) string {
+	return "GRANT CREATE TEMPORARY TABLES ON *.* TO " + account(a.User, "%")
 }
 
 // MissingGrants logs in with the configured account and returns the statements that

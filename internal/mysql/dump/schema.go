@@ -54,9 +54,9 @@ func (p *point) readSchema(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.about.Warnings = append(p.about.Warnings, own...)
+	p.about.Warnings = slices.Concat(p.about.Warnings, own, warnOfResults(p.schema.Objects))
 	p.schema.Tables, p.schema.LeftOut = whole, append(ownTables, lacking(tables, whole)...)
-	return describeTables(ctx, p.definitionLocks.holder, whole)
+	return p.describeTables(ctx, whole)
 }
 
 // lacking names the tables of all that are not in some, which has the same order.
@@ -138,7 +138,8 @@ func listTables(ctx context.Context, s *session) ([]snapshot.Table, error) {
 }
 
 // describeTables fills in the rest of what is known of each table.
-func describeTables(ctx context.Context, s *session, tables []snapshot.Table) error {
+func (p *point) describeTables(ctx context.Context, tables []snapshot.Table) error {
+	s := p.definitionLocks.holder
 	place := map[snapshot.TableID]int{}
 	for i, t := range tables {
 		place[t.ID()] = i
@@ -157,16 +158,26 @@ func describeTables(ctx context.Context, s *session, tables []snapshot.Table) er
 			said[i] = append(said[i], row[2:]...)
 		}
 	}
+	var hidden []hiddenMembers
 	for _, row := range columns {
 		i, known := place[snapshot.TableID{Database: row[0], Name: row[1]}]
-		if !known || row[6] == "1" {
-			continue // a view's, or generated
+		if !known {
+			continue // a view's
+		}
+		if c := (snapshot.Column{Name: row[2], Kind: row[3], Type: row[4], Charset: row[5]}); c.MayHideMembers() {
+			hidden = append(hidden, hiddenMembers{&tables[i], c})
+		}
+		if row[6] == "1" {
+			continue // generated
 		}
 		c, err := columnOf(row[2], row[3], row[4], row[5])
 		if err != nil {
 			return fmt.Errorf("table %s: %w", tables[i].ID(), err)
 		}
 		tables[i].Columns = append(tables[i].Columns, c)
+	}
+	if err := p.readMembers(ctx, hidden); err != nil {
+		return err
 	}
 	parts, err := s.rows(ctx, keysSQL)
 	if err != nil {

@@ -139,6 +139,14 @@ ORDER BY t.TABLE_SCHEMA, t.TABLE_NAME, c.CONSTRAINT_NAME`
 
 	createTableSQL = `SHOW CREATE TABLE %s`
 
+	// unloggedSQL says whether temporary tables stay out of the binary log. The others read the members of an ENUM or a SET, also
+	// under super_read_only. Privilege: CREATE TEMPORARY TABLES.
+	unloggedSQL    = `SELECT @@SESSION.binlog_format = 'ROW' OR NOT @@GLOBAL.log_bin`
+	makeMembersSQL = `CREATE TEMPORARY TABLE %s (n INT PRIMARY KEY) SELECT 0 AS n, %s AS v FROM %s LIMIT 0`
+	fillMembersSQL = `INSERT INTO %s (n, v) VALUES %s`
+	membersSQL     = `SELECT HEX(v) FROM %s ORDER BY n`
+	dropMembersSQL = `DROP TEMPORARY TABLE %s`
+
 	// viewsSQL and createViewSQL. Privilege: SHOW VIEW, SELECT.
 	viewsSQL = `SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES
 WHERE TABLE_TYPE = 'VIEW' AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`

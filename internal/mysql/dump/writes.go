@@ -121,6 +121,7 @@ func lockFailed(op string, err error) error {
 
 // Error numbers of the MySQL 9.7 Error Message Reference.
 const (
+	errDatabaseDenied = 1044
 	errNoSuchThread   = 1094
 	errLockWait       = 1205
 	errDeadlock       = 1213

@@ -70,13 +70,13 @@ func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys,
 			return err
 		}
 	}
-	return exec(ctx, cn, whole.inheriting().String())
+	return exec(ctx, cn, whole.statementFor(t))
 }
 
 // tryDeferred makes the lean table and sees whether it becomes the whole one when the
 // keys are added; if so the lean one is left.
 func tryDeferred(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole, lean definition, keys []string) (exact bool, err error) {
-	if err := exec(ctx, cn, lean.inheriting().String()); err != nil {
+	if err := exec(ctx, cn, lean.statementFor(t)); err != nil {
 		return false, err
 	}
 	if err := addItems(ctx, cn, t, keys); err != nil {

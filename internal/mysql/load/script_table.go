@@ -26,7 +26,7 @@ func (w *scriptWriter) table(t snapshot.Table, rows restore.TableRows) error {
 	create := t.Create
 	if d, err := parseDefinition(create); err == nil {
 		d.tail = tablespace.ReplaceAllStringFunc(directory.ReplaceAllString(d.tail, ""), w.place)
-		create = d.inheriting().String()
+		create = d.statementFor(t)
 	}
 	w.statement(create)
 	if computes(t) {

@@ -225,7 +225,7 @@ func readMetadata(ctx context.Context, store object.Store, codec *snapshot.Codec
 			return metadata{}, fmt.Errorf("snapshot %s: table %s is in the schema, but not in the catalog: %w", m.ID, t.ID(), snapshot.ErrDamaged)
 		}
 	}
-	for _, w := range m.Warnings {
+	for _, w := range slices.Concat(m.Warnings, p.job.Schema.UncheckedMembers()) {
 		p.notes = append(p.notes, snapshot.Note{Text: "of the snapshot: " + w})
 	}
 	return p, nil

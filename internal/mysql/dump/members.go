@@ -1,0 +1,91 @@
+package dump
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// hiddenMembers is a column whose definition may not show its members exactly, see snapshot.Members.
+type hiddenMembers struct {
+	table  *snapshot.Table
+	column snapshot.Column
+}
+
+// errLogged says that a temporary table would be a transaction of this server's own.
+var errLogged = errors.New("binlog_format is not ROW")
+
+// readMembers reads the true members of these columns. Where the server does not allow that, the snapshot gets a warning.
+func (p *point) readMembers(ctx context.Context, columns []hiddenMembers) error {
+	for _, c := range columns {
+		id := c.table.ID()
+		members, err := membersOf(ctx, p.control, id, c.column)
+		switch n := number(err); {
+		case err == nil:
+		case n == errLockWait, n == errDeadlock, n == 0 && !errors.Is(err, errLogged):
+			return lockFailed(fmt.Sprintf("members of column %s of table %s", c.column.Name, id), err)
+		case n == errDatabaseDenied:
+			p.about.Warnings = append(p.about.Warnings, fmt.Sprintf("%s. Later snapshots have the true members after this at the master: %s",
+				snapshot.HiddenMembersWarning(id, c.column), grantTemporary(p.cfg.Account)))
+		default:
+			p.about.Warnings = append(p.about.Warnings, fmt.Sprintf("%s. The true members could not be read: %v",
+				snapshot.HiddenMembersWarning(id, c.column), err))
+		}
+		c.table.Members = append(c.table.Members, snapshot.Members{Column: c.column.Name, Hex: members})
+	}
+	return nil
+}
+
+// membersOf stores the number of each member in a temporary copy of the column, and reads the values. No statement shows them.
+func membersOf(ctx context.Context, s *session, id snapshot.TableID, c snapshot.Column) (members []string, err error) {
+	if unlogged, err := s.row(ctx, unloggedSQL); err != nil {
+		return nil, err
+	} else if unlogged[0] != "1" {
+		return nil, errLogged
+	}
+	tokens, _ := sqltext.Tokens(c.Type, sqltext.Mode{})
+	shown, _ := sqltext.Members(tokens)
+	values := make([]string, len(shown))
+	for i := range shown {
+		value := uint64(i + 1)
+		if c.Kind == "set" {
+			value = 1 << i
+		}
+		values[i] = fmt.Sprintf("(%d, %d)", i, value)
+	}
+	temporary := sqltext.Identifier(id.Database, "failoverd_members")
+	if err := s.exec(ctx, fmt.Sprintf(makeMembersSQL, temporary, sqltext.Identifier(c.Name), name(id))); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, s.exec(ctx, fmt.Sprintf(dropMembersSQL, temporary))) }()
+	if err := s.exec(ctx, fmt.Sprintf(fillMembersSQL, temporary, strings.Join(values, ", "))); err != nil {
+		return nil, err
+	}
+	rows, err := s.rows(ctx, fmt.Sprintf(membersSQL, temporary))
+	for _, row := range rows {
+		members = append(members, row[0])
+	}
+	return members, err
+}
+
+// warnOfResults names the functions whose result is an ENUM or a SET with a question mark. Its members cannot be read at all.
+func warnOfResults(objects []snapshot.Object) (warnings []string) {
+	for _, o := range objects {
+		if o.Kind != "function" || !strings.Contains(o.Create, "?") {
+			continue
+		}
+		tokens, _ := sqltext.Tokens(o.Create, sqltext.Mode{})
+		returns := slices.IndexFunc(tokens, func(t sqltext.Token) bool { return t.Is("RETURNS") })
+		members, _ := sqltext.Members(tokens[returns+1:])
+		if slices.ContainsFunc(members, func(t sqltext.Token) bool { return strings.Contains(t.Text, "?") }) {
+			warnings = append(warnings, fmt.Sprintf("the result of function %s.%s has members with \"?\". MySQL shows four-byte characters "+
+				"such as emoji in this way, and they are restored as \"?\": create the function again after a restore", o.Database, o.Name))
+		}
+	}
+	return warnings
+}

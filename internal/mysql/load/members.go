@@ -1,0 +1,89 @@
+package load
+
+import (
+	"encoding/hex"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// statementFor returns the CREATE TABLE that the server shows as this definition of t.
+func (d definition) statementFor(t snapshot.Table) string {
+	d = d.inheriting()
+	d.items = slices.Clone(d.items)
+	for i, item := range d.items {
+		if strings.Contains(item, "?") {
+			d.items[i] = withTrueMembers(item, t)
+		}
+	}
+	return d.String()
+}
+
+// withTrueMembers replaces the members of a column that have a question mark, see snapshot.Members. Other items stay.
+func withTrueMembers(item string, t snapshot.Table) string {
+	tokens, _ := sqltext.Tokens(item, sqltext.Mode{})
+	if len(tokens) == 0 || tokens[0].Kind != sqltext.QuotedName {
+		return item
+	}
+	shown, rest := sqltext.Members(tokens[1:])
+	known, _ := t.MembersOf(tokens[0].Name())
+	if len(known.Hex) != len(shown) {
+		return withFittingDefault(item, shown, rest, tokens[1].Is("set"))
+	}
+	for i, member := range slices.Backward(shown) {
+		if strings.Contains(member.Text, "?") {
+			item = replaceToken(item, member, "x'"+known.Hex[i]+"'")
+		}
+	}
+	return item
+}
+
+// withFittingDefault mends a column whose true members are not known. MySQL shows a default with four-byte characters exactly, in
+// hexadecimal, and refuses it if it is no member. The default gives its members back if each fits only one. Otherwise it loses
+// its characters too, for a guess would give rows the value of another member.
+func withFittingDefault(item string, shown, rest []sqltext.Token, isSet bool) string {
+	at := slices.IndexFunc(rest, func(t sqltext.Token) bool { return t.Is("DEFAULT") })
+	if at < 0 || at+1 == len(rest) {
+		return item
+	}
+	digits, isHex := strings.CutPrefix(rest[at+1].Text, "0x")
+	value, err := hex.DecodeString(digits)
+	if !isHex || err != nil || !utf8.Valid(value) {
+		return item
+	}
+	chosen := []string{string(value)}
+	if isSet {
+		chosen = strings.Split(string(value), ",")
+	}
+	mended := item
+	for _, member := range slices.Backward(shown) {
+		i := slices.IndexFunc(chosen, func(c string) bool { return asShown(c) == member.Text })
+		if i < 0 {
+			continue
+		}
+		if slices.ContainsFunc(shown, func(other sqltext.Token) bool { return other.Text == member.Text && other.At != member.At }) {
+			return replaceToken(item, rest[at+1], asShown(string(value)))
+		}
+		mended = replaceToken(mended, member, "x'"+hex.EncodeToString([]byte(chosen[i]))+"'")
+	}
+	return mended
+}
+
+// asShown returns a member as SHOW CREATE TABLE prints it.
+func asShown(member string) string {
+	return "'" + shownEscapes.Replace(strings.Map(func(r rune) rune {
+		if utf8.RuneLen(r) == utf8.UTFMax {
+			return '?'
+		}
+		return r
+	}, member)) + "'"
+}
+
+var shownEscapes = strings.NewReplacer(`'`, `''`, `\`, `\\`, "\n", `\n`, "\r", `\r`, "\x00", `\0`)
+
+func replaceToken(text string, t sqltext.Token, with string) string {
+	return text[:t.At] + with + text[t.End():]
+}

@@ -1,0 +1,80 @@
+package load
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/dump"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/test/objecttest"
+)
+
+func TestFourByteMembersAreRestoredOrNamed(t *testing.T) {
+	source, target := servers(t)
+	copier := mysql.Account{User: "copier", Password: "copier"}
+	do(t, source, dump.Grants(copier)...)
+	do(t, source, "CREATE DATABASE a CHARSET utf8mb4",
+		`CREATE TABLE a.reaction (id INT PRIMARY KEY, r ENUM('👍 yes', '👎 it''s no', 'what?', 'é') DEFAULT '👎 it''s no',
+		 s SET('a👍', 'b', 'c👎') DEFAULT 'a👍,b', u ENUM('👍', 'x') CHARSET utf16, d VARCHAR(9) DEFAULT 'x👍',
+		 g ENUM('👍', '👎') COLLATE utf8mb4_bin AS (IF(id = 1, '👍', '👎')) STORED, narrow ENUM('why?') CHARSET latin1)`,
+		"INSERT INTO a.reaction (id, r, s, u) VALUES (1, 1, 5, 1), (2, 3, 2, 2)",
+		"CREATE FUNCTION a.mood() RETURNS ENUM('👍', 'x') DETERMINISTIC RETURN 'x'")
+	codec, err := snapshot.NewCodec()
+	require.NoError(t, err)
+	store := objecttest.NewMemory()
+	const rows = "SELECT CONCAT_WS('|', r, s, CONVERT(u USING utf8mb4), d, g) COLLATE utf8mb4_bin FROM a.reaction ORDER BY id"
+	copyOf := func(t *testing.T, epoch uint64) (notes string, m snapshot.Manifest) {
+		do(t, source, "SET GLOBAL super_read_only = ON")
+		before := words(t, source, executedSQL)
+		m, err := snapshot.Take(t.Context(), snapshot.TakeRequest{Source: dump.New(mysql.Config{Addr: source.Addr(), Account: copier}),
+			Store: store, Codec: codec, Product: "shop", Epoch: epoch, Server: source.Name, Workers: 1})
+		require.NoError(t, err)
+		assert.Equal(t, before, words(t, source, executedSQL), "reading the members is no transaction")
+		do(t, source, "SET GLOBAL read_only = OFF")
+		empty(t, target)
+		report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
+			Target: newTarget(t, target, Options{}), Workers: 1})
+		require.NoError(t, err)
+		for _, n := range report.Notes {
+			assert.False(t, n.Differs, n.Text)
+			notes += n.Text + "\n"
+		}
+		return notes, m
+	}
+
+	t.Run("with the privilege", func(t *testing.T) {
+		notes, m := copyOf(t, 1)
+		assert.Equal(t, words(t, source, rows), words(t, target, rows))
+		assert.NotContains(t, notes, "reaction")
+		assert.Contains(t, notes, "function a.mood")
+
+		schema, err := snapshot.LoadSchema(t.Context(), store, codec, m)
+		require.NoError(t, err)
+		var export bytes.Buffer
+		require.NoError(t, Script{Job: restore.Job{Schema: schema}}.WriteSnapshot(&export,
+			func(snapshot.TableID) restore.TableRows { return noRows }))
+		assert.Contains(t, export.String(), "enum(x'F09F918D20796573',")
+
+		schema.Tables[0].Members = nil
+		assert.Contains(t, strings.Join(schema.UncheckedMembers(), "\n"), "column r of table a.reaction", "as in a snapshot of 0.3.0")
+	})
+	t.Run("without it", func(t *testing.T) {
+		do(t, source, "REVOKE CREATE TEMPORARY TABLES ON *.* FROM copier", "ALTER TABLE a.reaction DROP g")
+		notes, _ := copyOf(t, 2)
+		for _, text := range []string{"column r of table a.reaction", "column s of", "GRANT CREATE TEMPORARY TABLES ON *.* TO 'copier'@'%'"} {
+			assert.Contains(t, notes, text)
+		}
+		assert.NotContains(t, notes, "column narrow")
+		assert.Equal(t, []string{"? yes|a👍,c?", "what?|b"}, words(t, target, "SELECT CONCAT(r, '|', s) FROM a.reaction ORDER BY id"))
+	})
+}
+
+func TestAmbiguousDefaultGivesNoMemberBack(t *testing.T) {
+	assert.Equal(t, "`r` enum('?','?') DEFAULT '?'", withTrueMembers("`r` enum('?','?') DEFAULT 0xF09F918E", snapshot.Table{}))
+}

@@ -1,0 +1,50 @@
+package snapshot
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Members are the values that an ENUM or SET column allows. MySQL shows definitions in utf8mb3, so that SHOW CREATE TABLE and
+// information_schema have a question mark for each four-byte character in them.
+type Members struct {
+	Column string `json:"column"`
+	// Hex has each member in order, in hexadecimal and in the column's character set. It is empty if they could not be read.
+	Hex []string `json:"hex,omitempty"`
+}
+
+// wideCharsets have characters that utf8mb3 lacks.
+var wideCharsets = []string{"utf8mb4", "utf16", "utf16le", "utf32", "gb18030"}
+
+// MayHideMembers reports whether a question mark in the column's Type may stand for a four-byte character.
+func (c Column) MayHideMembers() bool {
+	return (c.Kind == "enum" || c.Kind == "set") && strings.Contains(c.Type, "?") && slices.Contains(wideCharsets, c.Charset)
+}
+
+// MembersOf returns a column's entry in Members.
+func (t Table) MembersOf(column string) (m Members, found bool) {
+	at := slices.IndexFunc(t.Members, func(m Members) bool { return m.Column == column })
+	if at < 0 {
+		return m, false
+	}
+	return t.Members[at], true
+}
+
+// HiddenMembersWarning is the warning about a column whose members a snapshot has only as MySQL shows them.
+func HiddenMembersWarning(id TableID, c Column) string {
+	return fmt.Sprintf("column %s of table %s has members with \"?\". MySQL shows four-byte characters such as emoji in this way, and "+
+		"they are restored as \"?\". Each row keeps the number of its member", c.Name, id)
+}
+
+// UncheckedMembers returns the warnings that a snapshot of an earlier release lacks.
+func (s Schema) UncheckedMembers() (warnings []string) {
+	for _, t := range s.Tables {
+		for _, c := range t.Columns {
+			if _, checked := t.MembersOf(c.Name); c.MayHideMembers() && !checked {
+				warnings = append(warnings, HiddenMembersWarning(t.ID(), c))
+			}
+		}
+	}
+	return warnings
+}

@@ -1,0 +1,24 @@
+package restore
+
+import (
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// compareMembers finds the ENUM and SET columns whose true members differ, where both schemas have them. CREATE TABLE does not show that.
+func compareMembers(want, have snapshot.Schema) (all []Difference) {
+	restored := map[snapshot.TableID]snapshot.Table{}
+	for _, t := range have.Tables {
+		restored[t.ID()] = t
+	}
+	for _, t := range want.Tables {
+		for _, wanted := range t.Members {
+			had, _ := restored[t.ID()].MembersOf(wanted.Column)
+			if len(wanted.Hex) > 0 && len(had.Hex) > 0 && !slices.Equal(wanted.Hex, had.Hex) {
+				all = append(all, Difference{Of: "table " + t.ID().String(), Text: "has other members in column " + wanted.Column})
+			}
+		}
+	}
+	return all
+}
