@@ -35,7 +35,7 @@ func TestReplayThatNeedsNativePasswordIsRefusedBeforehand(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store, base := objecttest.NewMemory(), executed(t, a)
-	exec(t, a, "CREATE USER app IDENTIFIED BY 'p'", "DROP USER app")
+	exec(t, a, "CREATE USER older IDENTIFIED BY 'p'", "DROP USER older")
 	shipLog(t, nativeLog{NewReader(configOf(a))}, executed(t, a), store, codec, base, 20_000)
 	history, err := binlog.FindHistory(t.Context(), binlog.HistoryRequest{From: base, ToGTIDs: executed(t, a),
 		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Store: store}}}})
@@ -47,7 +47,7 @@ func TestReplayThatNeedsNativePasswordIsRefusedBeforehand(t *testing.T) {
 	if err := NewPlayer(configOf(a)).CheckReplay(t.Context(), replay); support == variables.NativeActive {
 		assert.NoError(t, err)
 	} else {
-		assert.ErrorContains(t, err, "passwords of app@% with")
+		assert.ErrorContains(t, err, "passwords of older@% with")
 		assert.ErrorContains(t, err, "mysql_native_password=ON")
 	}
 	history.Omit.Accounts = true

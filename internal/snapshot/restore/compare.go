@@ -45,16 +45,11 @@ func CompareSchemas(want, have snapshot.Schema, own ...string) []Difference {
 			return []string{t.Create, t.Engine, t.KeyName, columnsText(t), fmt.Sprint(t.Key), fmt.Sprint(t.AutoIncrement)}
 		})...)
 	all = append(all, compareFingerprints(want, have)...)
-<<<<<<< HEAD
+	all = append(all, compareMembers(want, have)...)
 	all = append(all, diffByName(want.Objects, have.Objects,
 		func(o snapshot.Object) Difference {
 			return subject(o.Kind, o.Database+"."+o.Name, snapshot.TableID{Database: o.Database, Name: o.Name})
 		},
-=======
-	all = append(all, compareMembers(want, have)...)
-	all = append(all, diffByName("", want.Objects, have.Objects,
-		func(o snapshot.Object) string { return o.Kind + " " + o.Database + "." + o.Name },
->>>>>>> d136ec18 (snapshot: keep the four-byte characters in members of ENUM and SET)
 		func(o snapshot.Object) []string {
 			return []string{createAsOnMaster(o), o.SQLMode, o.Charset, o.Collation, o.DatabaseCollation, o.TimeZone}
 		})...)

@@ -16,7 +16,9 @@ func compareMembers(want, have snapshot.Schema) (all []Difference) {
 		for _, wanted := range t.Members {
 			had, _ := restored[t.ID()].MembersOf(wanted.Column)
 			if len(wanted.Hex) > 0 && len(had.Hex) > 0 && !slices.Equal(wanted.Hex, had.Hex) {
-				all = append(all, Difference{Of: "table " + t.ID().String(), Text: "has other members in column " + wanted.Column})
+				d := subject(kindTable, t.ID().String(), t.ID())
+				d.Text = "has other members in column " + wanted.Column
+				all = append(all, d)
 			}
 		}
 	}
