@@ -24,8 +24,8 @@ stores:
     url: s3://example-backups/shop?region=eu-central-1
     s3: {accessKey: {credential: aws-access-key}, secretKey: {credential: aws-secret-key}}
     # For a bucket with versions and object lock: no one, not even this service, can remove a
-    # backup for so long (governance: but with a special permission). Give the bucket a lifecycle
-    # rule that removes noncurrent versions, or what retention sweeps away is kept for ever.
+    # backup for so long (governance: but with a special permission). Give the bucket the lifecycle
+    # rule that "failoverd store check" prints, or what retention sweeps away is kept for ever.
     # objectLock: {mode: compliance, days: 30}
   - name: local
     url: file:///var/lib/failoverd-dump/copies

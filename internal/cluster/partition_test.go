@@ -126,3 +126,24 @@ func TestPartitionedLeaderIsDoneBeforeTheNextOneBegins(t *testing.T) {
 	t.Logf("lead taken over: p50 %s, max %s", took[rounds/2].Round(time.Millisecond), took[rounds-1].Round(time.Millisecond))
 	assert.Less(t, took[rounds/2], 2*time.Second)
 }
+
+// Web servers rely on it: they poll the store rarely while their watcher hears the leader.
+func TestPartitionedFollowerSoonHearsNoLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBubble(t)
+		defer b.close()
+		leader, _ := b.leader(-1)
+		time.Sleep(time.Second)
+		for range 100 {
+			time.Sleep(37 * time.Millisecond)
+			for _, n := range b.nodes {
+				require.True(t, n.HearsLeader())
+			}
+		}
+		follower := (leader + 1) % len(b.nodes)
+		b.part(follower)
+		time.Sleep(500 * time.Millisecond)
+		assert.False(t, b.nodes[follower].HearsLeader())
+		assert.True(t, b.nodes[leader].HearsLeader())
+	})
+}
