@@ -21,7 +21,8 @@ const partHelp = `--table and --database restore a part, also into the master of
 backups get it through the binary log, and no setting changes. The part is as of --before,
 --to-time or --to-gtid; without one of these it is as the snapshot has it. A table that
 exists is refused. --replace puts the restored one in its place and keeps it under another
-name, and --as restores a copy beside it. The account needs GRANT ALL ON *.*.
+name, and --as restores a copy beside it. The account needs GRANT ALL ON *.*. Notes name
+what does not come back, such as later columns, before the server is changed.
 
 To reach a point after the snapshot, a part is replayed on a temporary server. That needs
 the program mysqld on this machine, and disk in --temp-dir: for the part, the tables that
