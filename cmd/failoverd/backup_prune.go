@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/app/dump"
+	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
 func (c *cli) snapshotPruneCommand() *cobra.Command {
@@ -22,9 +26,13 @@ func (c *cli) snapshotPruneCommand() *cobra.Command {
 		Use:   "prune PRODUCT",
 		Short: "Remove expired snapshots and unreferenced data",
 		Long: `Does now what the dump service does every hour: it removes the snapshots that the retention
-no longer keeps, and then every object that no snapshot refers to. It never removes the
-newest snapshot, the one that a drill last restored, one that is being restored, or the data
-of one that is being taken.
+no longer keeps, and then every object that no snapshot refers to. It also works in a full
+store. It never removes the newest snapshot, the last trusted one, the one that a drill last
+restored, one that is being restored, or the data of one that is being taken.
+
+The retention is that of the policy in the stores. --all, --hourly and --daily replace it for
+this run, also by a shorter one. Stores of releases up to 0.3.0 have no policy: with --store,
+nothing expires there without one of these flags, and the others are then 24h, 168h and 720h.
 
 Data without a listed snapshot may belong to a snapshot that is still running. It is removed
 only after --grace without activity. WARNING: a --grace shorter than the longest time between
@@ -39,19 +47,19 @@ restored. Shorten it only while no snapshot of the product runs ("failoverd stat
 			if err != nil {
 				return err
 			}
-			policy := snapshot.DefaultRetention
-			if cfg != nil {
-				policy = snapshot.Retention(cfg.Retention)
-			}
-			for _, given := range []struct {
-				name     string
-				from, to *time.Duration
-			}{{"all", &keep.All, &policy.All}, {"hourly", &keep.Hourly, &policy.Hourly}, {"daily", &keep.Daily, &policy.Daily}} {
-				if cmd.Flags().Changed(given.name) {
-					*given.to = *given.from
+			given := func(name string, value *time.Duration) *time.Duration {
+				if cmd.Flags().Changed(name) {
+					return value
 				}
+				return nil
 			}
-			return c.prune(cmd.Context(), repository, policy, grace, dryRun, output)
+			named := snapshot.PartialRetention{All: given("all", &keep.All), Hourly: given("hourly", &keep.Hourly),
+				Daily: given("daily", &keep.Daily)}
+			request := snapshot.SweepRequest{Explicit: named != snapshot.PartialRetention{}, Grace: grace, DryRun: dryRun}
+			if request.Retention, err = c.retentionToPrune(cmd.Context(), repository, cfg, named); err != nil {
+				return err
+			}
+			return c.prune(cmd.Context(), repository, request, output)
 		},
 	}
 	formatFlag(cmd, &output)
@@ -59,10 +67,33 @@ restored. Shorten it only while no snapshot of the product runs ("failoverd stat
 	f := cmd.Flags()
 	f.BoolVar(&dryRun, "dry-run", false, "show what would go and what would stay, remove nothing")
 	f.DurationVar(&grace, "grace", snapshot.DefaultGrace, "delete data of unfinished snapshots older than this (see the warning above)")
-	f.DurationVar(&keep.All, "all", 0, "keep all snapshots that are younger (the configuration's, else 24h)")
-	f.DurationVar(&keep.Hourly, "hourly", 0, "keep the first of each hour for so long (7d)")
-	f.DurationVar(&keep.Daily, "daily", 0, "keep the first of each day for so long (30d)")
+	f.DurationVar(&keep.All, "all", 0, "keep all snapshots that are younger (default: the stored policy's)")
+	f.DurationVar(&keep.Hourly, "hourly", 0, "keep the first of each hour for so long (likewise)")
+	f.DurationVar(&keep.Daily, "daily", 0, "keep the first of each day for so long (likewise)")
 	return cmd
+}
+
+// retentionToPrune returns the stored retention with the steps that flags name. cfg is nil with --store.
+func (c *cli) retentionToPrune(ctx context.Context, repository *snapshot.Repository, cfg *config.Dump,
+	named snapshot.PartialRetention) (snapshot.Retention, error) {
+	if named.All != nil && named.Hourly != nil && named.Daily != nil {
+		return named.Over(snapshot.DefaultRetention), nil
+	}
+	policy, err := dump.PolicyOf(ctx, repository, cfg)
+	if err != nil {
+		return snapshot.Retention{}, err
+	}
+	for _, text := range policy.Weaker {
+		fmt.Fprintf(c.err, "failoverd: warning: %s\n", text)
+	}
+	switch {
+	case policy.Policy.Retention != nil:
+		return named.Over(*policy.Policy.Retention), nil
+	case named != snapshot.PartialRetention{} && !policy.Unread:
+		return named.Over(snapshot.DefaultRetention), nil
+	}
+	fmt.Fprintf(c.err, "failoverd: warning: no backup expires: %s. For this run, give --all, --hourly and --daily\n", policy.Unknown)
+	return snapshot.UnknownRetention, nil
 }
 
 // pruned is what a sweep of one store did, or would do.
@@ -80,28 +111,30 @@ type pruned struct {
 	Warnings []string        `json:"warnings,omitempty"`
 }
 
-func (c *cli) prune(ctx context.Context, repository *snapshot.Repository, policy snapshot.Retention, grace time.Duration,
-	dryRun bool, output format) error {
+func (c *cli) prune(ctx context.Context, repository *snapshot.Repository, request snapshot.SweepRequest, output format) (failed error) {
 	all := []pruned{}
 	for _, p := range repository.Places {
-		r, err := repository.Sweep(ctx, p, policy, grace, &snapshot.Marks{}, dryRun)
-		switch {
-		case errors.Is(err, snapshot.ErrBusy):
-			return &exitError{code: exitRefused, message: fmt.Sprintf("store %s: %v", p.Name, err), cause: err,
-				hint: "another prune is running; try again in a minute"}
-		case err != nil:
-			return fmt.Errorf("store %s: %w", p.Name, err)
+		r, err := binlog.Sweep(ctx, repository, p, request)
+		if err != nil { // the next store may be the full one
+			failed = errors.Join(failed, fmt.Errorf("store %s: %w", p.Name, err))
+			continue
 		}
-		all = append(all, pruned{p.Name, dryRun, r.Kept, r.Expired, r.Removed, r.Discarded, r.RemovedBytes, r.Left, r.LeftBytes,
+		all = append(all, pruned{p.Name, request.DryRun, r.Kept, r.Expired, r.Removed, r.Discarded, r.RemovedBytes, r.Left, r.LeftBytes,
 			r.Held, r.Warnings})
 	}
-	if output != asTable {
-		return c.encode(output, all)
+	if errors.Is(failed, snapshot.ErrBusy) {
+		failed = &exitError{code: exitRefused, message: failed.Error(), cause: failed, hint: "try again in a minute"}
+	}
+	switch {
+	case len(all) == 0:
+		return failed
+	case output != asTable:
+		return cmp.Or(c.encode(output, all), failed)
 	}
 	for _, r := range all {
 		c.printPruned(r)
 	}
-	return nil
+	return failed
 }
 
 func (c *cli) printPruned(r pruned) {

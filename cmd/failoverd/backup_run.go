@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -15,11 +16,13 @@ import (
 	"github.com/failoverd/failoverd/internal/backup"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 func (c *cli) backupRunCommand() *cobra.Command {
 	var path string
 	var checkOnly, once, base bool
+	var weaken []string
 	cmd := &cobra.Command{
 		Use:   "run --config FILE",
 		Short: "Run the dump service, which backs up a product to object stores",
@@ -30,13 +33,27 @@ shows its state. A failover interrupts a running snapshot. Only drills and physi
 write to this machine's disks.
 
 With base.dir in the configuration it can take physical bases by MySQL's CLONE, from which
-a large server is restored faster: every base.every, and when it gets SIGUSR1.`,
+a large server is restored faster: every base.every, and when it gets SIGUSR1.
+
+The stores hold the backups' policy: retention, recipients, object lock and the list of stores.
+What the configuration leaves out is continued from there. A weaker value in it is not applied
+until you run this command once with --weaken. That stores the policy and exits:
+
+  retention     the shorter retention of the configuration
+  encryption    no encryption, if the configuration names no recipients
+  object-lock   the weaker object lock of the configuration, or none
+  stores        only the stores of the configuration`,
 		Example: `  failoverd backup run --check
   failoverd backup run --once                # one snapshot now, also while the service is down
-  failoverd backup run --once --base         # one physical base now`,
+  failoverd backup run --once --base         # one physical base now
+  failoverd backup run --weaken retention    # after you have shortened it in the configuration`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if checkOnly {
+			parts, err := parsePolicyParts(weaken)
+			if err != nil {
+				return err
+			}
+			if checkOnly || len(parts) > 0 && !once {
 				if checked, err := c.checkAsUnit(cmd, "failoverd-dump", path); checked {
 					return err
 				}
@@ -55,29 +72,37 @@ a large server is restored faster: every base.every, and when it gets SIGUSR1.`,
 			if err != nil {
 				return err
 			}
-			if checkOnly {
-				for _, text := range setup.Limits() {
-					c.say("note: ", text)
-				}
+			switch {
+			case checkOnly:
 				return c.printDumpCheck(setup.Check(ctx))
-			}
-			service, err := setup.NewService()
-			if err != nil {
-				return err
-			}
-			const hint = "no snapshot was taken: run the same command again once the server answers"
-			if base {
-				return c.whileAnswering(ctx, setup.Server(), hint, func(ctx context.Context) error { return c.baseOnce(ctx, service) })
+			case len(parts) > 0:
+				policy, err := setup.Weaken(ctx, parts)
+				if err != nil {
+					return refusedIfPlain(err)
+				}
+				c.say("", "The backups' policy is now: "+policy.String())
+				if !once {
+					c.say("", "A running dump service needs a restart: systemctl restart failoverd-dump")
+					return nil
+				}
 			}
 			if once {
-				return c.whileAnswering(ctx, setup.Server(), hint, func(ctx context.Context) error { return c.dumpOnce(ctx, service) })
+				take := c.dumpOnce
+				if base {
+					take = c.baseOnce
+				}
+				const hint = "no snapshot was taken: run the same command again once the server answers"
+				return refusedIfPlain(setup.Once(ctx, func(service *backup.Service) error {
+					return c.whileAnswering(ctx, setup.Server(), hint, func(ctx context.Context) error { return take(ctx, service) })
+				}))
 			}
-			orderBases(ctx, service)
-			setup.Log.Info("dump service started", "product", cfg.Product, "server", cfg.Server.Name, "version", buildVersion(), "every", cfg.Every)
-			_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // without systemd it does nothing
-			service.Run(ctx)
-			setup.Log.Info("dump service stopped")
-			return nil
+			return setup.Run(ctx, func(ctx context.Context, service *backup.Service) {
+				orderBases(ctx, service)
+				setup.Log.Info("dump service started", "product", cfg.Product, "server", cfg.Server.Name, "version", buildVersion(), "every", cfg.Every)
+				_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // without systemd it does nothing
+				service.Run(ctx)
+				setup.Log.Info("dump service stopped")
+			})
 		},
 	}
 	f := cmd.Flags()
@@ -85,17 +110,47 @@ a large server is restored faster: every base.every, and when it gets SIGUSR1.`,
 	f.BoolVar(&checkOnly, "check", false, "test the server, the account's privileges, the stores and a server for drills, then exit")
 	f.BoolVar(&once, "once", false, "take one snapshot, store it in all stores, then exit")
 	f.BoolVar(&base, "base", false, "with --once, take a physical base instead of a snapshot")
+	f.StringSliceVar(&weaken, "weaken", nil, "store these parts of the backups' policy as the configuration has them, `PART,...`")
+	cmd.MarkFlagsMutuallyExclusive("check", "weaken")
 	return cmd
 }
 
-func (c *cli) printDumpCheck(problems []string) error {
-	for _, text := range problems {
+func parsePolicyParts(names []string) (parts []snapshot.PolicyPart, err error) {
+	for _, name := range names {
+		if !slices.Contains(snapshot.PolicyParts, snapshot.PolicyPart(name)) {
+			return nil, usagef("--weaken: %q is not retention, encryption, object-lock or stores", name)
+		}
+		parts = append(parts, snapshot.PolicyPart(name))
+	}
+	return parts, nil
+}
+
+// refusedIfPlain gives the refusal of unencrypted backups its exit code.
+func refusedIfPlain(err error) error {
+	if errors.Is(err, snapshot.ErrWouldBePlain) {
+		return &exitError{code: exitRefused, message: err.Error(), cause: err}
+	}
+	return err
+}
+
+func (c *cli) printDumpCheck(found dump.Findings) error {
+	for _, text := range found.Notes {
+		c.say("note: ", text)
+	}
+	for _, text := range found.Warnings {
+		c.say("warning: ", text)
+	}
+	for _, text := range found.Problems {
 		c.printf("%s  %s\n", c.paint(console.Bad, "error"), text)
 	}
-	if len(problems) > 0 {
+	switch {
+	case len(found.Problems) > 0:
 		return &exitError{code: exitFailed}
+	case len(found.Warnings) > 0:
+		c.println("configuration, server, privileges and the configured stores are good; see the warnings")
+	default:
+		c.println("configuration, server, privileges and stores are good")
 	}
-	c.println("configuration, server, privileges and stores are good")
 	return nil
 }
 

@@ -120,8 +120,9 @@ A database server gets its settings, drop-ins, guard and accounts. The first one
 becomes the master and keeps its data; GTIDs are switched on while it runs. An empty server
 is cloned. A replica keeps its data. Any other server with data is refused.
 
-A dump server is the dump slave, with the service that takes the backups. A web server gets
-a proxy to the master at ` + enroll.DefaultProxy + `, unless you give --proxy or --target.
+A dump server is the dump slave, with the service that takes the backups. It continues the
+retention, encryption, object lock and stores of the product's earlier backups. A web server
+gets a proxy to the master at ` + enroll.DefaultProxy + `, unless you give --proxy or --target.
 
 With "-" the token is read from standard input. Keys for the object store are taken from
 AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
@@ -149,7 +150,7 @@ AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
 	f.StringSliceVar(&roles, "role", nil, "take only these of the token's roles, `ROLE,...`")
 	f.StringArrayVar(&proxies, "proxy", nil, "web: lead connections to this port to the master, as `[PRODUCT=]HOST:PORT`; may be repeated")
 	f.StringArrayVar(&targets, "target", nil, "web: keep a file up to date, as `KIND=PATH`; KIND is php, env, django.py or database.yml")
-	f.StringVar(&s.options.BackupStore, "backup-store", "", "dump: the `URL` of the store for backups (default: the watchers' store)")
+	f.StringVar(&s.options.BackupStore, "backup-store", "", "dump: the `URL` of the store for backups (default: as before, or the watchers')")
 	f.StringVar(&identity, "identity", "", "dump: encrypt the backups for the age identity in this `file`, and keep a copy of it")
 	return cmd
 }

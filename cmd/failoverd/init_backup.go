@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -14,8 +15,10 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // firstBackup is the backup of "init --from-backup". It implements enroll.Backup.
@@ -75,6 +78,19 @@ func (b *firstBackup) Describe(ctx context.Context) (string, error) {
 		return "", err
 	}
 	return fmt.Sprintf("%s as of %s, from snapshot %s", b.product, at(endOf(choice)), choice.Manifest.ID), nil
+}
+
+// Policy returns the product's policy as the dump service stored it.
+func (b *firstBackup) Policy(ctx context.Context) (topology.Policy, error) {
+	repository, _, err := b.openRepository(ctx, b.from, b.product)
+	if err != nil {
+		return topology.Policy{}, err
+	}
+	policy, err := snapshot.ReadProductPolicy(ctx, repository.Places[0].Store, b.product)
+	if errors.Is(err, object.ErrNotFound) {
+		err = errors.New("releases up to 0.3.0 did not store it")
+	}
+	return policy, err
 }
 
 // endOf returns the moment of the last change that a restore brings.

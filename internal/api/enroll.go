@@ -5,6 +5,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // CARequest asks for the CA file that a token pins. A host sends it before it trusts the watcher, so it has no secret.
@@ -92,6 +93,8 @@ type EnrollServerRequest struct {
 	Port int `json:"port"`
 	// Empty says that the server has no data and no source.
 	Empty bool `json:"empty,omitempty"`
+	// Policy is the product's, from a backup. Only the first server of a new product may bring one.
+	Policy *topology.Policy `json:"policy,omitempty"`
 }
 
 // RefreshReply has what an enrolled host keeps up to date.

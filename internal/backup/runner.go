@@ -187,7 +187,7 @@ func (c *Runner) sweep(ctx context.Context, p snapshot.NamedStore) error {
 	if !due {
 		return nil
 	}
-	report, err := c.Repository.Sweep(ctx, p, c.Retention, 0, marks, false)
+	report, err := binlog.Sweep(ctx, c.Repository, p, snapshot.SweepRequest{Retention: c.Retention, Marks: marks})
 	if errors.Is(err, snapshot.ErrBusy) {
 		return nil // another process does it
 	}

@@ -30,7 +30,7 @@ func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollSer
 	server := entryOf(*token.Host)
 	server.Port = ask.Port
 	if token.Host.First {
-		return s.holdFirstServer(ctx, by, token, ask.Port)
+		return s.holdFirstServer(ctx, by, token, ask)
 	}
 	chain, waits := chainWith(state, token.Product, server, ask.Empty)
 	if waits != "" {
@@ -65,14 +65,19 @@ func entryOf(host journal.Host) topology.Server {
 }
 
 // holdFirstServer notes that the first server of a new product is prepared.
-func (s *Service) holdFirstServer(ctx context.Context, by Caller, token journal.Token, port int) (api.Admission, error) {
+func (s *Service) holdFirstServer(ctx context.Context, by Caller, token journal.Token, ask api.EnrollServerRequest) (api.Admission, error) {
+	if ask.Policy != nil {
+		if err := ask.Policy.Validate(); err != nil {
+			return api.Admission{}, api.BadRequestf("policy: %v", err)
+		}
+	}
 	done := api.Admission{State: api.Admitted,
 		Text: fmt.Sprintf("%s is the master of %s. The product appears in the status when its second server enrolls", token.Host.Name,
 			token.Product)}
-	if token.Host.Port == port {
+	if token.Host.Port == ask.Port {
 		return done, nil
 	}
-	return done, s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: token.Hash, Port: port}})
+	return done, s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: token.Hash, Port: ask.Port, Policy: ask.Policy}})
 }
 
 // chainWith returns the product's chain with the server in it. The second server founds the product as its candidate.
@@ -82,6 +87,7 @@ func chainWith(state *journal.State, product string, server topology.Server, emp
 		chain = p.Chain
 		if _, known := chain.Server(server.Name); !known {
 			chain.Servers = append(slices.Clone(chain.Servers), server)
+			chain = withRestoredPolicy(state, &p.Chain, chain)
 		}
 		return chain, ""
 	}
@@ -98,7 +104,8 @@ func chainWith(state *journal.State, product string, server topology.Server, emp
 	if empty {
 		server.Standing = topology.Out
 	}
-	return topology.Chain{Product: product, Policy: topology.DefaultPolicy(), Servers: []topology.Server{entryOf(*first.Host), server}}, ""
+	chain = topology.Chain{Product: product, Policy: topology.DefaultPolicy(), Servers: []topology.Server{entryOf(*first.Host), server}}
+	return withRestoredPolicy(state, nil, chain), ""
 }
 
 // unusable lists the checks whose errors keep an enrolled server out of the inventory: the watchers could not work with it, or would

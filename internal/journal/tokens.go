@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // HostRole is something that "failoverd enroll" makes of a host.
@@ -63,6 +65,8 @@ type Host struct {
 	// Port is that server's port once it is prepared, and 0 before.
 	First bool `json:"first,omitempty"`
 	Port  int  `json:"port,omitempty"`
+	// Policy is the product's, which that server has brought from a backup.
+	Policy *topology.Policy `json:"policy,omitempty"`
 }
 
 // Same reports whether both describe one enrollment: the same name, address and keys.
@@ -76,9 +80,10 @@ type TokenChange struct {
 	// Hash is the token that the other changes are about.
 	Hash string `json:"hash,omitempty"`
 	Use  *Host  `json:"use,omitempty"`
-	// Port says that the first server of a new product is prepared.
-	Port   int  `json:"port,omitempty"`
-	Revoke bool `json:"revoke,omitempty"`
+	// Port says that the first server of a new product is prepared. Policy may go with it.
+	Port   int              `json:"port,omitempty"`
+	Policy *topology.Policy `json:"policy,omitempty"`
+	Revoke bool             `json:"revoke,omitempty"`
 	// Refusal is why an enrollment was refused. It changes only the history.
 	Refusal string `json:"refusal,omitempty"`
 }
@@ -143,7 +148,7 @@ func (s *State) tokens(index uint64, c Command) error {
 		entry.Why = fmt.Sprintf("%s as %s, with token %s of %s", host.Address, JoinRoles(host.Roles, " and "), token.ID(), token.By)
 	case change.Port != 0 && token.waits():
 		host := *token.Host
-		host.Port = change.Port
+		host.Port, host.Policy = change.Port, change.Policy
 		token.Host = &host
 	default:
 		return fmt.Errorf("token %s has no server that waits for a second one: %w", token.ID(), ErrStale)

@@ -125,7 +125,7 @@ func TestThePublicKeyAloneListsCopiesAndPrunes(t *testing.T) {
 
 	require.NoError(t, d.Fill(ctx, d.Places[1], DefaultRetention, func(id, _ string, _ time.Duration) { assert.Equal(t, full.ID, id) }))
 	requireWhole(t, far, private, full.ID)
-	report, err := d.Sweep(ctx, d.Places[0], DefaultRetention, time.Nanosecond, nil, false)
+	report, err := d.Sweep(ctx, d.Places[0], SweepRequest{Retention: DefaultRetention, Grace: time.Nanosecond})
 	require.NoError(t, err)
 	assert.Equal(t, []string{expired.ID}, report.Expired)
 	requireWhole(t, near, private, part.ID, full.ID)

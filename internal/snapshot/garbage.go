@@ -18,11 +18,10 @@ type sweepView struct {
 	// kept refers to.
 	expired []string
 	marked  map[string]bool
-	// newest is the point of the newest whole snapshot that is kept: the binary log
-	// from then on is what would be lost, however old it is.
-	newest time.Time
-	grace  time.Duration
-	binlog time.Duration
+	// logFrom is as in Retained: the binary log from then on stays, however old it is.
+	logFrom time.Time
+	grace   time.Duration
+	binlog  time.Duration
 }
 
 const (
@@ -72,7 +71,7 @@ func (v sweepView) garbage() []object.Entry {
 			id, _, _ := strings.Cut(rest, "/")
 			goes = !v.marked[e.Key] && v.now.Sub(latest[id]) >= v.grace
 		case "binlog":
-			needed = needed || age < v.binlog || !e.Modified.Before(v.newest.Add(-clockSlack)) || e.Key == last
+			needed = needed || age < v.binlog || !e.Modified.Before(v.logFrom.Add(-clockSlack)) || e.Key == last
 			goes = !needed
 		case "drills": // their names sort by time
 			if goes = age >= drillsKept && drills > leastDrillsKept; goes {

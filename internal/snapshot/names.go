@@ -20,6 +20,9 @@ import (
 //	cuts/tN-timeline.json   the parent of a timeline, and the fork
 //	drills/ID.json          reports of drills
 //	leases/KIND/…           who uses what, so that a sweep leaves it alone
+//	policy.json             retention, recipients, object lock and stores
+//	product.json            the product's policy of the inventory
+//	address.json            in the watchers' store: where the backups are
 
 // Prefix is that of all objects of a product.
 func Prefix(product string) string { return "copies/" + product + "/" }

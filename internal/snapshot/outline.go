@@ -28,6 +28,7 @@ type Outline struct {
 	Finished time.Time `json:"finished,omitzero"`
 	StallMs  int64     `json:"stallMs,omitempty"`
 	Totals   Totals    `json:"totals,omitzero"`
+	Checked  bool      `json:"checked,omitempty"`
 }
 
 // sealedHow is how an outline begins, and so how an encrypted manifest does.
@@ -58,7 +59,7 @@ func decodeOutline(body []byte, product, id string) (Manifest, error) {
 	}
 	return Manifest{ID: id, Product: product, Epoch: outline.Epoch, Started: began, Point: outline.Point,
 		Finished: cmp.Or(outline.Finished, outline.Point), StallMs: outline.StallMs, Totals: outline.Totals,
-		Physical: outline.Physical, Encrypted: true,
+		Physical: outline.Physical, Encrypted: true, Checked: outline.Checked,
 		Full: outline.Full, Diverged: outline.Diverged, Timeline: max(outline.Timeline, FirstTimeline), UUID: outline.UUID,
 		GTIDs: outline.GTIDs}, nil
 }
@@ -85,7 +86,7 @@ func OwnData(ctx context.Context, store object.Store, m Manifest) ([]object.Entr
 func sealManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
 	outline, err := json.Marshal(Outline{Sealed: sealedHow, Epoch: m.Epoch, Point: m.Point, Full: m.Full, Diverged: m.Diverged,
 		Physical: m.Physical, Finished: m.Finished, StallMs: m.StallMs, Totals: m.Totals,
-		Timeline: m.Timeline, UUID: m.UUID, GTIDs: m.GTIDs})
+		Timeline: m.Timeline, UUID: m.UUID, GTIDs: m.GTIDs, Checked: m.Checked})
 	if err != nil {
 		return nil, err
 	}

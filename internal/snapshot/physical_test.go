@@ -16,8 +16,8 @@ func TestABaseTakesThePlaceOfNoSnapshot(t *testing.T) {
 		{ID: "newest", Point: day.Add(3 * time.Minute)},
 		{ID: "second base", Point: day.Add(4 * time.Minute), Physical: true},
 	}
-	_, expire := Keep(DefaultRetention, manifests, nil, day.Add(10*24*time.Hour))
+	expire := Keep(DefaultRetention, Holdings{Manifests: manifests}, day.Add(10*24*time.Hour)).Expired
 	assert.Equal(t, []string{"second", "second base"}, expire)
-	_, expire = Keep(DefaultRetention, manifests, nil, day.Add(100*24*time.Hour))
+	expire = Keep(DefaultRetention, Holdings{Manifests: manifests}, day.Add(100*24*time.Hour)).Expired
 	assert.Equal(t, []string{"first base", "first", "second", "second base"}, expire)
 }

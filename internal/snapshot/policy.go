@@ -8,9 +8,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Policy governs the backups of a product. Each of their stores has a copy, so that it outlives the dump host. It is not encrypted,
@@ -67,6 +69,55 @@ func WritePolicy(ctx context.Context, store object.Store, product string, p Poli
 	return putSummed(ctx, store, PolicyKey(product), p)
 }
 
+// productPolicyKey is the key of the product's policy of the inventory, which the watchers take with them when they are lost.
+func productPolicyKey(product string) string { return Prefix(product) + "product.json" }
+
+// ReadProductPolicy reads the policy that the product had in the inventory. Its errors are those of ReadPolicy.
+func ReadProductPolicy(ctx context.Context, store object.Store, product string) (topology.Policy, error) {
+	return getSummed[topology.Policy](ctx, store, productPolicyKey(product))
+}
+
+// WriteProductPolicy replaces one store's copy of it.
+func WriteProductPolicy(ctx context.Context, store object.Store, product string, p topology.Policy) error {
+	return putSummed(ctx, store, productPolicyKey(product), p)
+}
+
+// Address says in the watchers' store where a product's backups are, if they have a store of their own. A new dump host looks there.
+type Address struct {
+	URL string `json:"url"`
+}
+
+func addressKey(product string) string { return Prefix(product) + "address.json" }
+
+// ReadAddress reads the Address of a product's backups. Its errors are those of ReadPolicy.
+func ReadAddress(ctx context.Context, store object.Store, product string) (Address, error) {
+	return getSummed[Address](ctx, store, addressKey(product))
+}
+
+// WriteAddress replaces it.
+func WriteAddress(ctx context.Context, store object.Store, product string, a Address) error {
+	return putSummed(ctx, store, addressKey(product), a)
+}
+
+// String describes the policy in one line.
+func (p Policy) String() string {
+	retention, encryption := "not known", "not encrypted"
+	if p.Retention != nil {
+		retention = p.Retention.String()
+	}
+	if len(p.Recipients) > 0 {
+		encryption = "encrypted for " + strings.Join(p.Recipients, ", ")
+	}
+	var stores []string
+	for _, s := range p.Stores {
+		if s.Lock != (ObjectLock{}) {
+			s.Name += " with object lock " + s.Lock.String()
+		}
+		stores = append(stores, s.Name)
+	}
+	return fmt.Sprintf("retention %s; %s; stores: %s", retention, encryption, strings.Join(stores, ", "))
+}
+
 // FoundPolicy is what one store says about the policy of its backups.
 type FoundPolicy struct {
 	// Policy is nil if the store has none that can be read.
@@ -76,6 +127,8 @@ type FoundPolicy struct {
 	// Newest is the name of the newest snapshot, empty without one, and Encrypted says whether it is.
 	Newest    string
 	Encrypted bool
+	// Outlived is the answer of Repository.Outlived, where that was asked.
+	Outlived bool
 }
 
 // FindPolicy reads a store's policy, and whether its newest snapshot is encrypted. It needs no identity.
@@ -100,7 +153,7 @@ func FindPolicy(ctx context.Context, store object.Store, product string) (found 
 	return found
 }
 
-func putSummed[T Policy](ctx context.Context, store object.Store, key string, content T) error {
+func putSummed[T Policy | topology.Policy | Address](ctx context.Context, store object.Store, key string, content T) error {
 	compact, err := json.Marshal(content)
 	if err != nil {
 		return err
@@ -113,7 +166,7 @@ func putSummed[T Policy](ctx context.Context, store object.Store, key string, co
 	return err
 }
 
-func getSummed[T Policy](ctx context.Context, store object.Store, key string) (content T, err error) {
+func getSummed[T Policy | topology.Policy | Address](ctx context.Context, store object.Store, key string) (content T, err error) {
 	stored, err := store.Get(ctx, key)
 	if err != nil {
 		return content, err

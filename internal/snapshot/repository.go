@@ -209,21 +209,3 @@ func (d *Repository) Drills(ctx context.Context, p NamedStore) ([]DrillReport, e
 	slices.SortFunc(out, func(a, b DrillReport) int { return a.Finished.Compare(b.Finished) })
 	return out, nil
 }
-
-// Sweep removes from a place what has expired, and what nothing refers to any more. For
-// grace, 0 is DefaultGrace.
-func (d *Repository) Sweep(ctx context.Context, p NamedStore, policy Retention, grace time.Duration, marks *Marks,
-	dryRun bool) (SweepReport, error) {
-	drills, err := d.Drills(ctx, p)
-	if err != nil {
-		return SweepReport{}, err
-	}
-	passed := map[string]time.Time{}
-	for _, r := range drills {
-		if r.Passed {
-			passed[r.Snapshot] = r.Finished
-		}
-	}
-	return Sweep(ctx, SweepRequest{Store: p.Store, Codec: d.Codec, Product: d.Product, Retention: policy, Drilled: passed,
-		Grace: grace, Marks: marks, DryRun: dryRun})
-}

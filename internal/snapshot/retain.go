@@ -1,9 +1,13 @@
 package snapshot
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Retention is how long snapshots are kept, by their age: all of them, then the first of
@@ -17,65 +21,187 @@ type Retention struct {
 // DefaultRetention keeps all for a day, hourly ones for a week, daily ones for a month.
 var DefaultRetention = Retention{All: 24 * time.Hour, Hourly: 7 * 24 * time.Hour, Daily: 30 * 24 * time.Hour}
 
+// UnknownRetention keeps everything. It stands in for a retention that cannot be found out.
+var UnknownRetention = Retention{All: math.MaxInt64, Hourly: math.MaxInt64, Daily: math.MaxInt64}
+
+// window is for how long the binary log is kept, so that every moment can be restored.
+func (r Retention) window() time.Duration { return max(r.All, r.Hourly) }
+
+// Longer returns the retention that keeps what either keeps.
+func (r Retention) Longer(other Retention) Retention {
+	return Retention{All: max(r.All, other.All), Hourly: max(r.Hourly, other.Hourly), Daily: max(r.Daily, other.Daily)}
+}
+
+func (r Retention) String() string {
+	return fmt.Sprintf("{all: %s, hourly: %s, daily: %s}", inWords(r.All), inWords(r.Hourly), inWords(r.Daily))
+}
+
+// PartialRetention is a Retention of which a person has named some steps. The others are nil.
+type PartialRetention struct{ All, Hourly, Daily *time.Duration }
+
+// Over returns base with the named steps in place of its own. Three zeros mean DefaultRetention.
+func (p PartialRetention) Over(base Retention) Retention {
+	return cmp.Or(Retention{All: *cmp.Or(p.All, &base.All), Hourly: *cmp.Or(p.Hourly, &base.Hourly), Daily: *cmp.Or(p.Daily, &base.Daily)},
+		DefaultRetention)
+}
+
+// Holdings are what retention must know of a store.
+type Holdings struct {
+	Manifests []Manifest
+	// Timelines may be nil for a store that has only the first.
+	Timelines Timelines
+	// Drilled says when a drill that passed last restored a snapshot, by its ID.
+	Drilled map[string]time.Time
+	// Logged says that the store has binary log, and Gaps are where that goes on after a missing part.
+	Logged bool
+	Gaps   []LogGap
+}
+
+// LogGap is the end of a gap in a timeline's binary log. Needs is what a snapshot must hold so that the log after it can be replayed.
+type LogGap struct {
+	Timeline uint64
+	Needs    topology.GTIDSet
+}
+
 // Kept is a snapshot that is kept, and why.
 type Kept struct{ ID, Why string }
 
-// Keep decides which snapshots are kept and which expire, each from the oldest to the
-// newest. drilled says when a drill last restored a snapshot, by its ID; only drills
-// that passed. Whatever the policy: neither the newest logical snapshot nor the one that
-// was last drilled expires, nor one from the future, where a clock must be wrong.
-// Diverged snapshots stand for no hour or day, since they are not restored by
-// themselves; they are kept as long as hourly ones for a person to look at.
-func Keep(policy Retention, manifests []Manifest, drilled map[string]time.Time, now time.Time) (keep []Kept, expire []string) {
-	sorted := slices.SortedFunc(slices.Values(manifests), func(a, b Manifest) int { return a.Point.Compare(b.Point) })
+// Retained is what retention decides. Both lists go from the oldest to the newest.
+type Retained struct {
+	Kept    []Kept
+	Expired []string
+	// LogFrom is the point of the oldest snapshot that restores continue by the binary log. It is zero if no snapshot is sound.
+	LogFrom time.Time
+}
+
+// Keep decides which snapshots are kept and which expire. Whatever the policy, these stay: the newest sound snapshot, the last
+// trusted one, the one that was last drilled, those that a moment inside the window needs, and one from the future, where a clock must be
+// wrong. Diverged and damaged snapshots stand for no hour or day, since they are not restored by themselves; they are kept as long as
+// hourly ones for a person to look at.
+func Keep(policy Retention, h Holdings, now time.Time) (r Retained) {
+	h.Manifests = slices.SortedFunc(slices.Values(h.Manifests), func(a, b Manifest) int { return a.Point.Compare(b.Point) })
+	if h.Timelines == nil {
+		h.Timelines = Timelines{{Number: FirstTimeline}}
+	}
 	firstOf := map[string]string{} // the first snapshot of each period
-	newest := ""
-	for _, m := range sorted {
-		if !m.Diverged.Empty() {
-			continue
-		}
-		if m.Logical() {
-			newest = m.ID
+	lastDrilled := ""
+	for _, m := range h.Manifests {
+		if at, passed := h.Drilled[m.ID]; passed && (lastDrilled == "" || at.After(h.Drilled[lastDrilled])) {
+			lastDrilled = m.ID
 		}
 		for _, period := range []string{hourOf(m), dayOf(m)} {
-			if _, seen := firstOf[period]; !seen {
+			if _, seen := firstOf[period]; !seen && sound(m) {
 				firstOf[period] = m.ID
 			}
 		}
 	}
-	lastDrilled := ""
-	for _, m := range sorted {
-		if at, passed := drilled[m.ID]; passed && (lastDrilled == "" || at.After(drilled[lastDrilled])) {
-			lastDrilled = m.ID
-		}
-	}
-	for _, m := range sorted {
+	newest, _ := h.newest(func(Manifest) bool { return true })
+	starts := h.starts(now.Add(-policy.window()))
+	for _, m := range h.Manifests {
 		age := now.Sub(m.Point)
 		why := ""
 		switch {
-		case m.ID == newest:
+		case m.ID == newest.ID:
 			why = "the newest"
 		case m.ID == lastDrilled:
 			why = "the last that a drill restored"
 		case age < 0:
 			why = "from the future"
+		case policy == UnknownRetention:
+			why = "the retention is not known"
 		case age < policy.All:
 			why = fmt.Sprintf("younger than %s", inWords(policy.All))
 		case !m.Diverged.Empty() && age < policy.Hourly:
 			why = "diverged, for a person to look at"
-		case !m.Diverged.Empty():
+		case m.Damage != "" && age < policy.Hourly:
+			why = "damaged, for a person to look at"
 		case age < policy.Hourly && firstOf[hourOf(m)] == m.ID:
 			why = "the first of its hour"
 		case age < policy.Daily && firstOf[dayOf(m)] == m.ID:
 			why = "the first of its day"
 		}
-		if why == "" {
-			expire = append(expire, m.ID)
+		if (m.ID == newest.ID || starts[m.ID] != "") && r.LogFrom.IsZero() {
+			r.LogFrom = m.Point
+		}
+		if why = cmp.Or(why, starts[m.ID]); why == "" {
+			r.Expired = append(r.Expired, m.ID)
 			continue
 		}
-		keep = append(keep, Kept{ID: m.ID, Why: why})
+		r.Kept = append(r.Kept, Kept{ID: m.ID, Why: why})
 	}
-	return keep, expire
+	return r
+}
+
+// sound reports whether a snapshot can be restored by itself.
+func sound(m Manifest) bool { return m.Diverged.Empty() && m.Damage == "" }
+
+// mayBeDamaged reports whether a snapshot's Damage cannot be found out here.
+func mayBeDamaged(m Manifest) bool { return m.Encrypted && m.Sealed() && !m.Full && !m.Checked }
+
+// starts returns why restores need a snapshot and the binary log after it, by its ID. from is the first moment of the window.
+func (h Holdings) starts(from time.Time) map[string]string {
+	why := map[string]string{}
+	need := func(reason string) func(Manifest, bool) {
+		return func(m Manifest, found bool) {
+			if found {
+				why[m.ID] = cmp.Or(why[m.ID], reason)
+			}
+		}
+	}
+	for _, t := range slices.Backward(h.Timelines) {
+		if m, found := h.newestOn(t.Number, h.trusted); found && t.Doubt == "" {
+			why[m.ID] = "the last trusted one"
+			break
+		}
+	}
+	for i, t := range h.Timelines {
+		if h.Logged && (i == len(h.Timelines)-1 || h.Timelines[i+1].Began.After(from)) {
+			need("the oldest moments of the window need it")(h.newestOn(t.Number, func(m Manifest) bool { return !m.Point.After(from) }))
+		}
+	}
+	for _, gap := range h.Gaps {
+		at := slices.IndexFunc(h.Manifests, func(m Manifest) bool {
+			return m.Logical() && sound(m) && m.Timeline == gap.Timeline && m.GTIDs.Contains(gap.Needs)
+		})
+		if at >= 0 {
+			need("the first after a gap in the binary log")(h.Manifests[at], h.Manifests[at].Point.After(from))
+		}
+	}
+	for _, m := range h.Manifests {
+		before := func(other Manifest) bool { return other.Point.Before(m.Point) && !mayBeDamaged(other) }
+		switch {
+		case mayBeDamaged(m) && (m.Point.After(from) || why[m.ID] != ""):
+			need("later ones may be damaged, which only the identity shows")(h.newestOn(m.Timeline, before))
+		case !m.Point.After(from):
+		case m.Damage != "":
+			need("restores go around a damaged one by it")(h.newestOn(m.Timeline, before))
+		case len(m.Drifted) > 0:
+			need("it has changes that the binary log lacks")(m, sound(m))
+		}
+	}
+	return why
+}
+
+// trusted reports whether a snapshot was taken before any doubt about its server began.
+func (h Holdings) trusted(m Manifest) bool {
+	line, err := h.Timelines.Lineage(max(m.Timeline, FirstTimeline))
+	return err == nil && line.Last().Doubt == "" && line.Holds(m)
+}
+
+// newest returns the newest sound logical snapshot that fits.
+func (h Holdings) newest(fits func(Manifest) bool) (Manifest, bool) {
+	for _, m := range slices.Backward(h.Manifests) {
+		if m.Logical() && sound(m) && fits(m) {
+			return m, true
+		}
+	}
+	return Manifest{}, false
+}
+
+// newestOn is newest among the moments of a timeline's history.
+func (h Holdings) newestOn(timeline uint64, fits func(Manifest) bool) (Manifest, bool) {
+	line, err := h.Timelines.Lineage(max(timeline, FirstTimeline))
+	return h.newest(func(m Manifest) bool { return err == nil && fits(m) && line.Holds(m) })
 }
 
 func hourOf(m Manifest) string { return periodOf(m, "2006-01-02T15") }

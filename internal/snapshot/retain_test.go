@@ -72,9 +72,9 @@ func TestKeep(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			keep, expire := Keep(DefaultRetention, c.manifests, c.drilled, noon)
-			assert.Equal(t, c.keep, keep)
-			assert.Equal(t, c.expire, expire)
+			retained := Keep(DefaultRetention, Holdings{Manifests: c.manifests, Drilled: c.drilled}, noon)
+			assert.Equal(t, c.keep, retained.Kept)
+			assert.Equal(t, c.expire, retained.Expired)
 		})
 	}
 }
@@ -91,7 +91,8 @@ func TestKeepAlwaysKeepsTheNewest(t *testing.T) {
 			}
 			manifests = append(manifests, m)
 		}
-		keep, expire := Keep(DefaultRetention, manifests, nil, noon)
+		retained := Keep(DefaultRetention, Holdings{Manifests: manifests, Logged: true}, noon)
+		keep, expire := retained.Kept, retained.Expired
 		require.Len(t, manifests, len(keep)+len(expire))
 		kept := map[string]bool{}
 		for _, k := range keep {
@@ -115,7 +116,6 @@ func TestKeepAlwaysKeepsTheNewest(t *testing.T) {
 			}
 			require.True(t, anyOfThen, "the newest expired")
 		}
-		again, more := Keep(DefaultRetention, left, nil, noon)
-		require.Len(t, again, len(left), "%v", more)
+		require.Empty(t, Keep(DefaultRetention, Holdings{Manifests: left, Logged: true}, noon).Expired)
 	})
 }

@@ -35,7 +35,8 @@ func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	for _, h := range held {
 		all = append(all, h.Manifest)
 	}
-	keep, _ := Keep(policy, all, nil, time.Now())
+	timelines, _ := d.Timelines(ctx) // likewise
+	keep := Keep(policy, Holdings{Manifests: all, Timelines: timelines}, time.Now()).Kept
 	for _, k := range slices.Backward(keep) {
 		h := held[slices.IndexFunc(held, func(h StoredSnapshot) bool { return h.ID == k.ID })]
 		// Without the identity it is not known what an incremental snapshot consists of.

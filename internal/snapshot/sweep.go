@@ -22,10 +22,11 @@ type SweepRequest struct {
 	Product string
 	// Retention is DefaultRetention when it is zero.
 	Retention Retention
-	// Binlog is how long segments of the binary log are kept; 0: as long as hourly snapshots.
-	Binlog time.Duration
-	// Drilled says when a drill that passed last restored a snapshot, by its ID.
+	// Explicit says that a person has named the retention, so that Repository.Sweep applies it although the stored one is longer.
+	Explicit bool
+	// Drilled and Gaps are as in Holdings.
 	Drilled map[string]time.Time
+	Gaps    []LogGap
 	// Grace is how long nothing must have been written of a snapshot before what no
 	// manifest refers to is garbage; 0: DefaultGrace.
 	Grace time.Duration
@@ -66,22 +67,17 @@ const removeAhead = 8
 // gone, and removes nothing at all when it could not see everything: when a listing
 // fails, or a manifest or a catalog that is listed cannot be read, whatever the store says of it
 // (Held). What a lease holds stays. ErrBusy when another sweep is at work.
+// In a store that takes no lease, as a full one, it removes one object at a time (see makeRoom).
 func Sweep(ctx context.Context, r SweepRequest) (SweepReport, error) {
-	if r.Retention == (Retention{}) {
-		r.Retention = DefaultRetention
-	}
-	r.Binlog = cmp.Or(r.Binlog, r.Retention.Hourly)
+	r.Retention = cmp.Or(r.Retention, DefaultRetention)
 	r.Grace = cmp.Or(r.Grace, DefaultGrace)
 	if r.Marks == nil {
 		r.Marks = &Marks{}
 	}
-	s := sweeping{SweepRequest: r}
+	s := sweeping{SweepRequest: r, key: leaseKey(r.Product, leaseSweep)}
 	if !r.DryRun {
-		var err error
-		if s.lease, err = takeLease(ctx, r.Store, leaseKey(r.Product, leaseSweep), "sweep"); err != nil {
-			return SweepReport{}, err
-		}
-		defer s.lease.End()
+		s.tryLease(ctx)
+		defer func() { s.lease.End() }()
 	}
 	err := s.run(ctx)
 	return s.report, err
@@ -89,7 +85,9 @@ func Sweep(ctx context.Context, r SweepRequest) (SweepReport, error) {
 
 type sweeping struct {
 	SweepRequest
-	lease  *Lease // nil in a dry run
+	key    string   // of the lease
+	lease  *Lease   // nil in a dry run, and while the store takes none
+	listed []string // the snapshots that the sweep has seen
 	report SweepReport
 }
 
@@ -98,7 +96,7 @@ func (s *sweeping) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	live := leasesIn(entries, s.Product, s.ownKey(), now)
+	live := leasesIn(entries, s.Product, s.key, now)
 	if len(live[leaseSweep]) > 0 {
 		return fmt.Errorf("another clean-up of the store is running: %w", ErrBusy)
 	}
@@ -110,16 +108,17 @@ func (s *sweeping) run(ctx context.Context) error {
 		return err
 	}
 	bad = append(bad, unread...)
-	expired := s.decide(manifests, readersOf(live))
-	view := sweepView{product: s.Product, entries: entries, now: now, grace: s.Grace, binlog: s.Binlog, expired: expired,
-		marked: map[string]bool{}}
+	s.listed = ids
+	holdings, err := s.holdings(ctx, entries, manifests)
+	if err != nil {
+		bad = append(bad, err)
+	}
+	view := sweepView{product: s.Product, entries: entries, now: now, grace: s.Grace, binlog: s.Retention.window(), marked: map[string]bool{}}
+	view.expired, view.logFrom = s.decide(holdings, readersOf(live))
 	kept := slices.DeleteFunc(manifests, func(m Manifest) bool { return slices.Contains(s.report.Expired, m.ID) })
 	for _, m := range kept {
 		if err := s.mark(ctx, m, view); err != nil {
 			bad = append(bad, err)
-		}
-		if m.Logical() && m.Diverged.Empty() && (view.newest.IsZero() || m.Point.After(view.newest)) {
-			view.newest = m.Point
 		}
 	}
 	if err := ctx.Err(); err != nil {
@@ -129,13 +128,13 @@ func (s *sweeping) run(ctx context.Context) error {
 		s.report.Warnings = append(s.report.Warnings, err.Error())
 	}
 	s.hold(len(bad) > 0, "not all of what is kept can be read")
-	s.hold(view.newest.IsZero(), "there is no whole snapshot")
+	s.hold(view.logFrom.IsZero(), "there is no whole snapshot")
 	s.hold(len(live[leaseWriter]) > 0, "a snapshot that is being written may refer to it")
-	if len(bad) > 0 || view.newest.IsZero() {
+	if len(bad) > 0 || view.logFrom.IsZero() {
 		view.expired, s.report.Expired = nil, nil
 	}
-	if !view.newest.IsZero() { // points are of this machine's clock, objects of the store's
-		view.newest = now.Add(-time.Since(view.newest))
+	if !view.logFrom.IsZero() { // points are of this machine's clock, objects of the store's
+		view.logFrom = now.Add(-time.Since(view.logFrom))
 	}
 	s.Marks.forget(kept)
 	return s.sweep(ctx, view)
@@ -163,11 +162,24 @@ func (s *sweeping) mark(ctx context.Context, m Manifest, view sweepView) error {
 	return nil
 }
 
-// decide fills in what is kept and what expires, and returns the keys of what expires.
-func (s *sweeping) decide(manifests []Manifest, read map[string]bool) (expired []string) {
-	kept, expire := Keep(s.Retention, manifests, s.Drilled, time.Now())
-	s.report.Kept = kept
-	for _, id := range expire {
+// holdings gathers what retention must know besides the manifests.
+func (s *sweeping) holdings(ctx context.Context, entries []object.Entry, manifests []Manifest) (h Holdings, err error) {
+	below := func(prefix string) []object.Entry {
+		return slices.DeleteFunc(slices.Clone(entries), func(e object.Entry) bool { return !strings.HasPrefix(e.Key, prefix) })
+	}
+	h = Holdings{Manifests: slices.Clone(manifests), Drilled: s.Drilled, Gaps: s.Gaps, Logged: len(below(Prefix(s.Product)+"binlog/")) > 0}
+	h.Timelines, err = readTimelines(ctx, s.Store, s.Product, below(cutPrefix(s.Product)))
+	for i, m := range h.Manifests {
+		h.Manifests[i].Diverged = m.Diverged.Union(h.Timelines.divergedSince(m))
+	}
+	return h, err
+}
+
+// decide fills in what is kept and what expires. It returns the keys of what expires, and Retained.LogFrom.
+func (s *sweeping) decide(h Holdings, read map[string]bool) (expired []string, logFrom time.Time) {
+	retained := Keep(s.Retention, h, time.Now())
+	s.report.Kept = retained.Kept
+	for _, id := range retained.Expired {
 		if read[id] {
 			s.report.Kept = append(s.report.Kept, Kept{ID: id, Why: "a restore reads it"})
 			continue
@@ -175,7 +187,7 @@ func (s *sweeping) decide(manifests []Manifest, read map[string]bool) (expired [
 		s.report.Expired = append(s.report.Expired, id)
 		expired = append(expired, ManifestKey(s.Product, id))
 	}
-	return expired
+	return expired, retained.LogFrom
 }
 
 // hold notes the first reason for which no data is removed.
@@ -190,18 +202,59 @@ func (s *sweeping) look(ctx context.Context) (entries []object.Entry, now time.T
 	if entries, err = s.Store.List(ctx, Prefix(s.Product)); err != nil {
 		return nil, time.Time{}, err
 	}
-	if s.DryRun {
-		return entries, time.Now(), nil
-	}
-	now, err = timeAt(entries, s.lease.key)
+	now, err = s.timeOf(entries)
 	return entries, now, err
 }
 
-func (s *sweeping) ownKey() string {
+// timeOf returns the store's time, which the sweep's lease tells. Without one, this machine's must do.
+func (s *sweeping) timeOf(entries []object.Entry) (time.Time, error) {
 	if s.lease == nil {
-		return ""
+		return time.Now(), nil
 	}
-	return s.lease.key
+	return timeAt(entries, s.key)
+}
+
+// others returns the leases that others hold now.
+func (s *sweeping) others(ctx context.Context) (map[string][]string, error) {
+	entries, err := s.Store.List(ctx, Prefix(s.Product)+"leases/")
+	if err != nil {
+		return nil, err
+	}
+	now, err := s.timeOf(entries)
+	return leasesIn(entries, s.Product, s.key, now), err
+}
+
+// tryLease takes the sweep's lease if the store takes it.
+func (s *sweeping) tryLease(ctx context.Context) {
+	s.lease, _ = takeLease(ctx, s.Store, s.key, "sweep") // a store that is away fails the next call too
+}
+
+// makeRoom removes objects until the store takes the sweep's lease, and returns those that are left. Without the lease no writer
+// waits for the sweep, so before each removal it makes sure that none has come.
+func (s *sweeping) makeRoom(ctx context.Context, entries []object.Entry) ([]object.Entry, error) {
+	for ; s.lease == nil && len(entries) > 0; entries = entries[1:] {
+		if n := s.report.Removed; n > 0 && n&(n-1) == 0 { // after 1, 2, 4, … objects: a refusal may take seconds
+			s.tryLease(ctx)
+		}
+		live, err := s.others(ctx)
+		if err != nil {
+			return nil, err
+		}
+		ids, _, err := listIDs(ctx, s.Store, s.Product)
+		if err != nil {
+			return nil, err
+		}
+		isNew := func(id string) bool { return !slices.Contains(s.listed, id) }
+		if len(live[leaseWriter])+len(live[leaseSweep]) > 0 || slices.ContainsFunc(ids, isNew) {
+			return nil, fmt.Errorf("the store takes no lease, and another process works in it: %w", ErrBusy)
+		}
+		if err := s.Store.Delete(ctx, entries[0].Key); err != nil {
+			return nil, err
+		}
+		s.report.Removed++
+		s.report.RemovedBytes += entries[0].Size
+	}
+	return entries, nil
 }
 
 // sweep removes the manifests first, checks whether anything came into use meanwhile, and then removes the rest.
@@ -211,7 +264,7 @@ func (s *sweeping) sweep(ctx context.Context, view sweepView) error {
 		return err
 	}
 	if !s.DryRun {
-		live, err := liveLeases(ctx, s.Store, s.Product, s.lease.key)
+		live, err := s.others(ctx)
 		if err != nil {
 			return err
 		}
@@ -271,7 +324,12 @@ func (s *sweeping) unlisted(ctx context.Context, garbage []object.Entry, view sw
 }
 
 // remove removes objects while this sweep's own lease is valid.
-func (s *sweeping) remove(ctx context.Context, entries []object.Entry) error {
+func (s *sweeping) remove(ctx context.Context, entries []object.Entry) (err error) {
+	if !s.DryRun {
+		if entries, err = s.makeRoom(ctx, entries); err != nil {
+			return err
+		}
+	}
 	var mu sync.Mutex
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(removeAhead)
@@ -295,7 +353,7 @@ func (s *sweeping) remove(ctx context.Context, entries []object.Entry) error {
 			return nil
 		})
 	}
-	err := group.Wait()
+	err = group.Wait()
 	slices.Sort(s.report.Garbage)
 	return err
 }

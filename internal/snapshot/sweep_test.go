@@ -185,7 +185,7 @@ func TestNothingIsRemovedThatCouldBeReferredTo(t *testing.T) {
 
 func TestASweepThatCannotSeeEndsWithoutEffect(t *testing.T) {
 	for _, c := range []struct{ method, key string }{
-		{"list", ""}, {"put", "leases/sweeps"}, {"get", "snapshots/"}, {"get", "catalog"},
+		{"list", ""}, {"get", "snapshots/"}, {"get", "catalog"},
 	} {
 		t.Run(c.method+" "+c.key, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b sweepBench) {
@@ -436,6 +436,9 @@ func TestTheBinaryLogIsKeptFromTheNewestSnapshotOn(t *testing.T) {
 		b.full()
 		time.Sleep(day)
 		b.sweep()
+		assert.Len(t, b.keys("binlog/"), 2, "the moments before the new snapshot are inside the window")
+		time.Sleep(6 * day)
+		b.sweep()
 		assert.Equal(t, []string{"binlog/0000000001/000000000003"}, b.keys("binlog/"), "the last stays: the next goes on from it")
 		segment("4")
 		b.sweep()
@@ -496,7 +499,7 @@ func TestReportsOfDrillsAndCutsStay(t *testing.T) {
 		for i := range leastDrillsKept + 5 {
 			b.put("drills/20000101T0000" + string(rune('a'+i)) + ".json")
 		}
-		b.put("cuts/0000000002.json")
+		require.NoError(t, PutTimelines(t.Context(), b.store, madeProduct, Timelines{{Number: FirstTimeline, Cuts: []Cut{{Epoch: 2}}}}))
 		b.put("something else")
 		time.Sleep(drillsKept)
 		b.full()

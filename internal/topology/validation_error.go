@@ -86,13 +86,7 @@ func (c Chain) misfit() *ValidationError {
 		return ofField("aloneAfter", "%s is for chains of two servers, this one has %d: others can acknowledge", c.Policy.AloneAfter,
 			len(c.Servers))
 	}
-	acking := 0
-	for _, s := range c.Servers {
-		if c.Policy.WantsAcker(s.Seat) {
-			acking++
-		}
-	}
-	if c.Policy.Acks > acking {
+	if acking := c.acking(c.Policy); c.Policy.Acks > acking {
 		return ofField("acks", "%d, but only %d servers are in the seats that acknowledge (ackers)", c.Policy.Acks, acking)
 	}
 	return nil

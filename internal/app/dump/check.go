@@ -11,10 +11,71 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Check returns a message for each problem with the MySQL account, the backup stores, or starting a server for drills (test restores).
-func (s *Setup) Check(ctx context.Context) (problems []string) {
+// Findings are the outcome of Check, a message each.
+type Findings struct {
+	// Problems must be mended. Warnings do not stop the backups into the configured stores. Notes say what the service will do.
+	Problems, Warnings, Notes []string
+}
+
+const furtherStoreHelp = "Add it to dump.yaml with its credentials. \"failoverd backup run --weaken stores\" gives it up"
+
+// Check examines the backups' policy, the stores, the MySQL account, and starting a server for drills (test restores).
+func (s *Setup) Check(ctx context.Context) Findings {
+	f := s.checkPolicy(ctx)
+	f.Problems = append(s.checkServers(ctx), f.Problems...)
+	return f
+}
+
+// checkPolicy decides the policy without storing it, and tests its stores and keys.
+func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
+	s.policy = s.policies.decide(ctx, nil)
+	f.Problems = s.policy.Weaker
+	if s.policy.Halt != nil {
+		f.Problems = append(f.Problems, s.policy.Halt.Error())
+	} else {
+		f.Notes = append(f.Notes, "the backups' policy: "+s.policy.Policy.String())
+	}
+	if s.policy.Unknown != "" && s.policy.Halt == nil {
+		f.Warnings = append(f.Warnings, "no backup expires: "+s.policy.Unknown)
+	}
+	if s.lacksIdentity() {
+		f.Notes = append(f.Notes, "encryption.identity is not set: every snapshot is a full one, no drill can run here, and scrubs compare "+
+			"only the size of a snapshot")
+	}
+	if _, err := newCodec(s.policy.Policy.Recipients, s.cfg.Encryption.Identity); err != nil {
+		f.Problems = append(f.Problems, err.Error())
+	}
+	further, err := s.openPolicyStores(ctx)
+	if err != nil {
+		f.Problems = append(f.Problems, err.Error())
+	}
+	for i, store := range s.stores {
+		if err := s.testStore(ctx, store); err != nil && i < len(s.cfg.Stores) {
+			f.Problems = append(f.Problems, err.Error())
+		} else if err != nil {
+			further = append(further, err)
+		}
+	}
+	for _, err := range further {
+		f.Warnings = append(f.Warnings, fmt.Sprintf("%v. Only the backups' policy names this store. %s", err, furtherStoreHelp))
+	}
+	return f
+}
+
+func (s *Setup) testStore(ctx context.Context, store snapshot.NamedStore) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*storeTimeout)
+	defer cancel()
+	if err := s3.SelfTestCopies(ctx, store.Store, "selftest/dump-"+s.cfg.Server.Name+"/"); err != nil {
+		return fmt.Errorf("store %s: %w", store.Name, err)
+	}
+	return nil
+}
+
+// checkServers returns the problems with the dump slave, and with the servers for physical bases and drills.
+func (s *Setup) checkServers(ctx context.Context) (problems []string) {
 	missing, err := source.MissingGrants(ctx, s.server)
 	if err != nil {
 		help := "\"failoverd grants --dump\" prints how to create the account"
@@ -26,20 +87,10 @@ func (s *Setup) Check(ctx context.Context) (problems []string) {
 	for _, grant := range missing {
 		problems = append(problems, fmt.Sprintf("server %s: the account lacks a privilege: %s", s.cfg.Server.Addr, grant))
 	}
-	for _, store := range s.stores {
-		test, cancel := context.WithTimeout(ctx, 2*storeTimeout)
-		if err := s3.SelfTestCopies(test, store.Store, "selftest/dump-"+s.cfg.Server.Name+"/"); err != nil {
-			problems = append(problems, fmt.Sprintf("store %s: %v", store.Name, err))
-		}
-		cancel()
-	}
 	if s.cfg.Base.Dir != "" {
 		if err := s.cloner().Check(ctx); err != nil {
 			problems = append(problems, fmt.Sprintf("base: %v", err))
 		}
-	}
-	if _, err := newCodec(s.cfg.Encryption.Recipients, s.cfg.Encryption.Identity); err != nil {
-		problems = append(problems, err.Error())
 	}
 	if s.cfg.Drill.Every > 0 && s.lacksIdentity() {
 		problems = append(problems, "drill: a drill must decrypt the backups: set encryption.identity, or remove drill.every and "+
@@ -52,17 +103,8 @@ func (s *Setup) Check(ctx context.Context) (problems []string) {
 	return problems
 }
 
-// Limits returns a message for each thing that the service cannot do as it is configured, though nothing is wrong.
-func (s *Setup) Limits() []string {
-	if !s.lacksIdentity() {
-		return nil
-	}
-	return []string{"encryption.identity is not set: every snapshot is a full one, no drill can run here, and scrubs compare only " +
-		"the size of a snapshot"}
-}
-
 func (s *Setup) lacksIdentity() bool {
-	return len(s.cfg.Encryption.Recipients) > 0 && s.cfg.Encryption.Identity == ""
+	return len(s.policy.Policy.Recipients) > 0 && s.cfg.Encryption.Identity == ""
 }
 
 // checkDrillServer starts an empty MySQL server in the directory for drills, and removes it again.

@@ -36,13 +36,14 @@ type leaderClient struct {
 	client   *api.Client
 	product  string
 	schedule wire.Schedule
-	// encryption is that of the backups. The watchers encrypt errant transactions in the same way.
-	encryption wire.Encryption
+	// encryption is that of the backups. The watchers encrypt errant transactions in the same way. It is nil while it is not known.
+	encryption *wire.Encryption
+	policy     *productPolicy
 }
 
 // Report sends the service's status to the leading watcher, and returns what the leader wants done.
 func (l leaderClient) Report(ctx context.Context, r wire.Report) (wire.Orders, error) {
-	r.Schedule, r.Encryption = &l.schedule, &l.encryption
+	r.Schedule, r.Encryption = &l.schedule, l.encryption
 	orders, err := l.client.ReportCopies(ctx, l.product, r)
 	return orders, wrapRefusal(err)
 }

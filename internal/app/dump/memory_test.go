@@ -102,7 +102,7 @@ func TestTheUpkeepOfStoresKeepsNothingOfEachTable(t *testing.T) {
 			require.NoError(t, d.Fill(ctx, d.Places[1], newest, func(string, string, time.Duration) {}))
 		}},
 		{"first sweep", func() {
-			report, err := d.Sweep(ctx, d.Places[0], snapshot.DefaultRetention, time.Nanosecond, marks, false)
+			report, err := d.Sweep(ctx, d.Places[0], snapshot.SweepRequest{Grace: time.Nanosecond, Marks: marks})
 			require.NoError(t, err)
 			assert.Zero(t, report.Removed)
 			assert.Empty(t, report.Held)

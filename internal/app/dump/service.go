@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -25,8 +26,15 @@ type Setup struct {
 	Log    hclog.Logger
 	cfg    config.Dump
 	server mysql.Config // the server that is backed up
-	stores []snapshot.NamedStore
-	client *api.Client // nil without watchers
+	client *api.Client  // nil without watchers
+	began  time.Time
+
+	policies *policyStores
+	// policy is in force, and policyIncomplete says that a store lacks it. stores are the policy's, as far as they can be opened.
+	policy           snapshot.Continuation
+	policyIncomplete bool
+	stores           []snapshot.NamedStore
+	product          productPolicy
 }
 
 // Server returns how to log in to the server that is backed up.
@@ -34,7 +42,7 @@ func (s *Setup) Server() mysql.Config { return s.server }
 
 // Prepare builds a Setup. It reads certificates and secrets and opens the stores, so that errors show before anything starts.
 func Prepare(ctx context.Context, cfg config.Dump, logTo io.Writer) (s *Setup, err error) {
-	s = &Setup{cfg: cfg}
+	s = &Setup{cfg: cfg, began: time.Now()}
 	if s.Log, err = app.NewLogger(cfg.Log, logTo); err != nil {
 		return nil, err
 	}
@@ -45,7 +53,7 @@ func Prepare(ctx context.Context, cfg config.Dump, logTo io.Writer) (s *Setup, e
 	if s.server, err = s.mysqlConfig(cfg.Server.Addr, mysql.Account{User: cfg.MySQL.User, Password: password}); err != nil {
 		return nil, err
 	}
-	if s.stores, err = openStores(ctx, cfg.Stores); err != nil {
+	if s.policies, err = newPolicyStores(ctx, cfg); err != nil {
 		return nil, err
 	}
 	if s.client, err = newWatcherClient(cfg); err != nil {
@@ -63,12 +71,36 @@ func (s *Setup) mysqlConfig(addr string, account mysql.Account) (server mysql.Co
 	return server, err
 }
 
-// NewService returns the dump service, connected to its MySQL server, its stores and the watchers. It does not start it.
-func (s *Setup) NewService() (*backup.Service, error) {
-	cfg := s.cfg
-	codec, err := newCodec(cfg.Encryption.Recipients, cfg.Encryption.Identity)
+// openPolicyStores opens the stores of the policy with their object lock. It goes on without one that only the policy names, and
+// returns its error among left.
+func (s *Setup) openPolicyStores(ctx context.Context) (left []error, err error) {
+	s.stores = nil
+	for i, store := range s.policy.Policy.Stores {
+		opened, err := openStores(ctx, []config.DumpStore{s.policies.withCredentials(store)})
+		if err != nil && i < len(s.cfg.Stores) {
+			return nil, err
+		} else if err != nil {
+			left = append(left, err)
+		}
+		s.stores = append(s.stores, opened...)
+	}
+	return left, nil
+}
+
+// newService returns the dump service for the policy in force, connected to its MySQL server, its stores and the watchers.
+// It does not start it.
+func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
+	cfg, policy := s.cfg, s.policy.Policy
+	codec, err := newCodec(policy.Recipients, cfg.Encryption.Identity)
 	if err != nil {
 		return nil, err
+	}
+	left, err := s.openPolicyStores(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, err := range left {
+		s.Log.Error("a store of the backups' policy gets no backups", "error", err, "help", furtherStoreHelp)
 	}
 	drills, err := DrillServers(&cfg, DrillOptions{})
 	if err != nil {
@@ -81,15 +113,22 @@ func (s *Setup) NewService() (*backup.Service, error) {
 		Server: cfg.Server.Name, Source: server, Changes: binlog, Log: binlog,
 		Lock:   server.Lock,
 		Cloner: s.tidyCloner(), Scratch: drills, Restore: s.autoRestore,
-		Workers: cfg.Workers, BytesPerSecond: cfg.BytesPerSecond, Retention: snapshot.Retention(cfg.Retention),
+		Workers: cfg.Workers, BytesPerSecond: cfg.BytesPerSecond, Retention: policy.Keeps(),
 		ShipEvery: cfg.Ship.Every, ShipBytes: int(cfg.Ship.Bytes), Logger: s.Log,
 	}
 	service := backup.ServiceConfig{Product: cfg.Product, Server: cfg.Server.Name, Every: cfg.Every, DrillEvery: cfg.Drill.Every,
 		ScrubEvery: cfg.Scrub.Every, BaseEvery: cfg.Base.Every, Ship: cfg.Ship.Every > 0, Work: runner, Logger: s.Log}
+	if s.policy.Halt != nil {
+		service.Work = halted{runner, s.policy.Halt}
+	}
 	if s.client != nil {
+		encryption := &wire.Encryption{Recipients: policy.Recipients}
+		if len(policy.Recipients) == 0 && !policy.Plain && (s.policy.Halt != nil || s.policy.Unread) {
+			encryption = nil
+		}
 		service.Leader = leaderClient{s.client, cfg.Product,
 			wire.Schedule{ShipEveryMs: max(0, cfg.Ship.Every.Milliseconds()), DrillEveryMs: cfg.Drill.Every.Milliseconds()},
-			wire.Encryption{Recipients: cfg.Encryption.Recipients}}
+			encryption, &s.product}
 	}
 	for _, store := range s.stores {
 		service.Stores = append(service.Stores, store.Name)

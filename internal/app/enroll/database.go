@@ -8,6 +8,7 @@ import (
 	"github.com/failoverd/failoverd/deploy"
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/local"
@@ -45,7 +46,7 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	p.start(guardUnit, true)
 	p.add(d.start.joinText(h.product, grant.Master), d.join)
 	if h.is(journal.DumpHost) {
-		h.planDump(p, grant, d.facts)
+		h.planDump(ctx, p, grant, d.facts)
 	}
 	return nil
 }
@@ -79,7 +80,11 @@ func (d *database) planData(p *Plan) {
 		})
 	case d.start == firstServer, d.facts.Source == "" && d.facts.Writable() && !d.facts.HasAccount(d.grant.Dump.User):
 		p.add("create the accounts "+names, func(ctx context.Context) error {
-			if err := d.mysql.CreateAccounts(ctx, d.facts, accounts, dump.Grants(conn.Account(d.grant.Dump)), d.grant.Dump.Password); err != nil {
+			more := dump.Grants(conn.Account(d.grant.Dump))
+			if d.policy != nil && d.policy.WriteProbe > 0 {
+				more = append(more, mysql.HeartbeatTable(mysql.Credentials{Probe: accounts.Probe})...)
+			}
+			if err := d.mysql.CreateAccounts(ctx, d.facts, accounts, more, d.grant.Dump.Password); err != nil {
 				return err
 			}
 			return d.checkLogins(ctx)

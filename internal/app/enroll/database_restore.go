@@ -10,12 +10,15 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/local"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Backup is the backup from which the first server of a product gets its data.
 type Backup interface {
 	// Describe says what would be restored. It fails if the backup cannot be read.
 	Describe(ctx context.Context) (string, error)
+	// Policy returns the policy that the product had in the inventory. The error says why the backups have none.
+	Policy(ctx context.Context) (topology.Policy, error)
 	// Restore fills the empty server at addr, and leaves it read-only. Another call continues an interrupted one.
 	Restore(ctx context.Context, addr, user, passwordFile string) error
 }
@@ -71,6 +74,24 @@ func whyNotRestoreInto(f local.Facts, users []string, name string) error {
 			WithHelp("take a host with an empty MySQL. To keep this server's data in place of the backup, leave out --from-backup")
 	}
 	return nil
+}
+
+// restorePolicy reads the product's policy from the backup, and notes in the plan what comes back.
+func (h *host) restorePolicy(ctx context.Context, p *Plan) {
+	policy, err := h.backup.Policy(ctx)
+	if err == nil {
+		err = policy.Validate()
+	}
+	if err != nil {
+		p.note("%s gets the default policy, for the backups do not have its own: %v. Set it with \"failoverd inventory\" and "+
+			"\"failoverd apply\".", h.product, err)
+		return
+	}
+	h.policy = &policy
+	p.note("%s gets its policy back from the backups, when its second server enrolls.", h.product)
+	if policy.AloneAfter != 0 {
+		p.note("Its aloneAfter holds only while it has two servers.")
+	}
 }
 
 // planRestore adds the steps that fill the server from the backup, and make it writable.

@@ -1,7 +1,6 @@
 package enroll
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -14,11 +13,11 @@ import (
 )
 
 // planDump adds the steps that start the dump service beside the host's MySQL server.
-func (h *host) planDump(p *Plan, grant api.Grant, facts local.Facts) {
-	store, keys := cmp.Or(h.BackupStore, grant.Store), h.StoreKeys
-	hasKeys := isBucket(store) && keys != api.StoreKeys{}
-	if !hasKeys && store == grant.Store && grant.StoreHasKeys {
-		keys, hasKeys = grant.StoreKeys, true
+func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts local.Facts) {
+	var moves Plan
+	b := h.planBackups(ctx, &moves, grant)
+	store, keys, hasKeys := b.store, b.keys, b.hasKeys
+	if hasKeys && h.StoreKeys == (api.StoreKeys{}) {
 		p.note("The dump service gets the watchers' keys for the store. For keys of its own, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")
 	}
 	files := append(p.storeDirectory(dumpUnit, store), secret("mysql", grant.Dump.Password))
@@ -31,10 +30,14 @@ func (h *host) planDump(p *Plan, grant api.Grant, facts local.Facts) {
 	}
 	configuration := func(drills bool) file {
 		addr := net.JoinHostPort(address, facts.Variables["port"])
-		return file{etc("dump.yaml"), dumpYAML(h.product, h.Name, addr, grant.Dump.User, store, hasKeys, drills) + h.Encryption.yaml(), public}
+		drills = drills && !b.encryption.lacksIdentity()
+		return file{etc("dump.yaml"), dumpYAML(h.product, h.Name, addr, grant.Dump.User, store, hasKeys, drills) + b.encryption.yaml(), public}
 	}
-	files = append(files, h.Encryption.files()...)
+	files = append(files, b.encryption.files()...)
 	changed := h.configure(p, journal.DumpHost, configuration(true), files...)
+	if changed || configuration(true).current() { // else the host keeps a configuration that may name other stores
+		p.Steps, p.Notes = append(p.Steps, moves.Steps...), append(p.Notes, moves.Notes...)
+	}
 	p.add("check the dump service's configuration, its account, its store and a server for drills", func(ctx context.Context) error {
 		if _, err := command(ctx, "systemctl", "daemon-reload"); err != nil {
 			return err
@@ -54,6 +57,9 @@ func (h *host) planDump(p *Plan, grant api.Grant, facts local.Facts) {
 		return nil
 	})
 	p.start(dumpUnit, changed)
+	if b.encryption.lacksIdentity() {
+		h.outcome = append(h.outcome, "The backups stay encrypted. Without --identity every snapshot is a full one, and no drill runs here.")
+	}
 	h.outcome = append(h.outcome, fmt.Sprintf("Backups go to %s. For encryption and the weekly restore drill, see %s.", store,
 		etc("dump.yaml")))
 }

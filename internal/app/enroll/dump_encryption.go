@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// Encryption is the pair of age keys with which a dump server encrypts its backups. The zero value encrypts nothing.
+// Encryption is the pair of age keys with which a dump server encrypts its backups. The zero value names none.
 type Encryption struct {
-	// Identity is the content of the file with the private keys, and Recipients are their public keys.
+	// Identity is the content of the file with the private keys, and Recipients are the public keys.
 	Identity   string
 	Recipients []string
 }
@@ -22,8 +22,22 @@ func (e Encryption) files() []file {
 
 // yaml returns the lines of dump.yaml.
 func (e Encryption) yaml() string {
-	if e.Identity == "" {
+	var keys []string
+	if len(e.Recipients) > 0 {
+		quoted := make([]string, len(e.Recipients))
+		for i, recipient := range e.Recipients {
+			quoted[i] = quote(recipient)
+		}
+		keys = append(keys, fmt.Sprintf("recipients: [%s]", strings.Join(quoted, ", ")))
+	}
+	if e.Identity != "" {
+		keys = append(keys, "identity: identity.txt")
+	}
+	if len(keys) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("encryption: {recipients: [%s], identity: identity.txt}\n", strings.Join(e.Recipients, ", "))
+	return fmt.Sprintf("encryption: {%s}\n", strings.Join(keys, ", "))
 }
+
+// lacksIdentity reports whether the host encrypts what it cannot decrypt.
+func (e Encryption) lacksIdentity() bool { return len(e.Recipients) > 0 && e.Identity == "" }

@@ -51,6 +51,8 @@ type host struct {
 	// backup, if not nil, is what the server gets its data from, and backupText describes it.
 	backup     Backup
 	backupText string
+	// policy is the one that the product had when the backup was made, or nil.
+	policy *topology.Policy
 	// outcome has the last words of the steps, for the person.
 	outcome []string
 }

@@ -77,6 +77,9 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	if err != nil {
 		return nil, err
 	}
+	if h.backup != nil {
+		h.restorePolicy(ctx, &plan)
+	}
 	// The MySQL server enrolls as any other does, once there is a watcher to ask. Its steps are shown now.
 	preview, server := plan, *h
 	preview.Steps, server.Roles = slices.Clone(plan.Steps), h.Roles[1:]

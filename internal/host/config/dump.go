@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -82,9 +83,9 @@ type ObjectLock struct {
 	Days int    `yaml:"days"`
 }
 
-// Encryption is by age (age-encryption.org); without recipients nothing is encrypted.
+// Encryption is by age (age-encryption.org).
 type Encryption struct {
-	// Recipients are public keys, "age1…".
+	// Recipients are public keys, "age1…". Left out, they are those of the policy in the stores and that of the identity.
 	Recipients []string `yaml:"recipients"`
 	// Identity is a file with a private key. Without it on this machine nothing that was
 	// stored can be read here: every snapshot is a full one and there are no drills.
@@ -92,11 +93,17 @@ type Encryption struct {
 }
 
 // Retention says how long snapshots are kept: all of them, then the first of each hour,
-// then the first of each day.
+// then the first of each day. A key that is left out is nil, and continues the policy in the stores.
 type Retention struct {
-	All    time.Duration `yaml:"all"`
-	Hourly time.Duration `yaml:"hourly"`
-	Daily  time.Duration `yaml:"daily"`
+	All    *time.Duration `yaml:"all"`
+	Hourly *time.Duration `yaml:"hourly"`
+	Daily  *time.Duration `yaml:"daily"`
+}
+
+// orDefaults returns the retention of backups that have no stored policy yet.
+func (r Retention) orDefaults() (all, hourly, daily time.Duration) {
+	const day = 24 * time.Hour
+	return *cmp.Or(r.All, new(day)), *cmp.Or(r.Hourly, new(7*day)), *cmp.Or(r.Daily, new(30*day))
 }
 
 // Ship says when a segment of the binary log is closed and stored.
@@ -167,8 +174,7 @@ func (c *Dump) addresses() []string { return c.Watchers.Endpoints }
 // defaultDump is what holds where the file says nothing.
 func defaultDump() Dump {
 	return Dump{Every: DefaultEvery, Workers: DefaultWorkers, Ship: Ship{Every: DefaultShipEvery, Bytes: DefaultShipBytes},
-		Scrub: Scrub{Every: DefaultScrub}, Restore: Restore{Workers: DefaultLoaders},
-		Retention: Retention{All: 24 * time.Hour, Hourly: 7 * 24 * time.Hour, Daily: 30 * 24 * time.Hour}}
+		Scrub: Scrub{Every: DefaultScrub}, Restore: Restore{Workers: DefaultLoaders}}
 }
 
 func (c *Dump) paths() []*string {
@@ -205,7 +211,7 @@ func (c *Dump) check() (place string, err error) {
 	if err := c.Restore.Password.Check(c.Restore.User != ""); err != nil {
 		return "$.restore.password", err
 	}
-	for _, check := range []func() (string, error){c.checkWatchers, c.checkStores, c.checkTimes, c.checkBase} {
+	for _, check := range []func() (string, error){c.checkWatchers, c.checkStores, c.checkTimes, c.checkRetention, c.checkBase} {
 		if place, err := check(); err != nil {
 			return place, err
 		}
@@ -272,13 +278,26 @@ func (l ObjectLock) check(url string) (place string, err error) {
 	return "", nil
 }
 
+// checkRetention refuses a step that keeps nothing because the step before it is longer. That is what "6m" for six months gives.
+func (c *Dump) checkRetention() (place string, err error) {
+	const units = "The unit m means minutes: six months are 4320h. 0s switches the step off"
+	switch all, hourly, daily := c.Retention.orDefaults(); {
+	case c.Retention.Daily != nil && daily > 0 && daily < hourly:
+		return "$.retention.daily", fmt.Errorf("%s is shorter than hourly (%s), so it keeps nothing. %s", daily, hourly, units)
+	case c.Retention.Hourly != nil && hourly > 0 && hourly < min(all, time.Hour):
+		return "$.retention.hourly", fmt.Errorf("%s is shorter than all (%s), so it keeps nothing. %s", hourly, all, units)
+	}
+	return "", nil
+}
+
 func (c *Dump) checkTimes() (place string, err error) {
+	all, hourly, daily := c.Retention.orDefaults()
 	for _, least := range []struct {
 		place        string
 		value, least time.Duration
 	}{
-		{"$.every", c.Every, minEvery}, {"$.retention.all", c.Retention.All, 0}, {"$.retention.hourly", c.Retention.Hourly, 0},
-		{"$.retention.daily", c.Retention.Daily, 0},
+		{"$.every", c.Every, minEvery}, {"$.retention.all", all, 0}, {"$.retention.hourly", hourly, 0},
+		{"$.retention.daily", daily, 0},
 		{"$.drill.every", c.Drill.Every, 0}, {"$.scrub.every", c.Scrub.Every, 0},
 	} {
 		if least.value < least.least {
@@ -303,7 +322,8 @@ func (c *Dump) checkTimes() (place string, err error) {
 }
 
 func (c *Dump) checkBase() (place string, err error) {
-	kept := max(c.Retention.All, c.Retention.Hourly, c.Retention.Daily)
+	all, hourly, daily := c.Retention.orDefaults()
+	kept := max(all, hourly, daily)
 	switch every := c.Base.Every; {
 	case every == 0:
 		return "", nil

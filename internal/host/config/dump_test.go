@@ -31,7 +31,7 @@ func TestGoodDumpFileIsRead(t *testing.T) {
 	assert.Equal(t, DefaultWorkers, c.Workers)
 	assert.Equal(t, "/etc/failoverd/dump.secret", c.MySQL.Password.File)
 	assert.Equal(t, "/etc/failoverd/drill", c.Drill.Dir)
-	assert.Equal(t, Retention{All: 24 * time.Hour, Hourly: 168 * time.Hour, Daily: 720 * time.Hour}, c.Retention)
+	assert.Equal(t, Retention{}, c.Retention, "what is left out continues the stored policy")
 	assert.Equal(t, Ship{Every: 5 * time.Second, Bytes: 16 << 20}, c.Ship)
 	assert.Equal(t, ObjectLock{}, c.Stores[0].ObjectLock)
 	c = defaultDump()
@@ -62,6 +62,8 @@ func TestBadDumpFileShowsTheLine(t *testing.T) {
 		{"no room for drills", ", dir: drill", "", "drill.dir: missing", ""},
 		{"no workers", "every: 10m", "workers: 0", "from 1 to 64", "file.yaml:10: "},
 		{"a recipient that is none", "every: 10m", "encryption: {recipients: [ssh-rsa]}", "begins with age1", "file.yaml:10: "},
+		{"six minutes for six months", "every: 10m", "retention: {daily: 6m}", "shorter than hourly", "file.yaml:10: "},
+		{"one minute for one month", "every: 10m", "retention: {hourly: 1m}", "m means minutes", "file.yaml:10: "},
 		{"shipping each transaction", "every: 10m", "ship: {every: 0s}", "negative", "file.yaml:10: "},
 	} {
 		t.Run(c.fact, func(t *testing.T) {

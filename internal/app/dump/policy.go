@@ -1,0 +1,223 @@
+package dump
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+const (
+	// policyPatience is how long the other stores are waited for, once one has said what the policy is.
+	policyPatience = 3 * time.Second
+	// policyWriteTimeout bounds the writing of the policy, which delays the first backup.
+	policyWriteTimeout = 10 * time.Second
+)
+
+// policyStores reads and writes the backups' policy in the stores of a configuration, and in those that the policy adds.
+// One goroutine at a time uses it.
+type policyStores struct {
+	cfg        config.Dump
+	configured snapshot.ConfiguredPolicy
+	open       map[string]object.Store         // by URL, without object lock
+	found      map[string]snapshot.FoundPolicy // by URL, at the latest look
+	// followed is the latest policy that was not provisional, nil before the first.
+	followed *snapshot.Policy
+}
+
+func newPolicyStores(ctx context.Context, cfg config.Dump) (*policyStores, error) {
+	p := &policyStores{cfg: cfg, open: map[string]object.Store{},
+		configured: snapshot.ConfiguredPolicy{Retention: snapshot.PartialRetention(cfg.Retention), Recipients: cfg.Encryption.Recipients}}
+	for _, s := range cfg.Stores {
+		store := snapshot.PolicyStore{Name: s.Name, URL: s.URL, Lock: snapshot.ObjectLock(s.ObjectLock)}
+		p.configured.Stores = append(p.configured.Stores, store)
+		if _, err := p.store(ctx, store); err != nil {
+			return nil, err
+		}
+	}
+	if cfg.Encryption.Identity != "" && len(cfg.Encryption.Recipients) == 0 {
+		text, err := textfile.Read(cfg.Encryption.Identity)
+		if err == nil {
+			p.configured.OfIdentity, err = snapshot.RecipientsOf(bytes.NewReader(text))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("encryption.identity: %w", err)
+		}
+	}
+	return p, nil
+}
+
+// PolicyOf returns the policy of a repository's backups. With a configuration it is what a dump service would follow; cfg may be nil.
+// It writes nothing.
+func PolicyOf(ctx context.Context, repository *snapshot.Repository, cfg *config.Dump) (policy snapshot.Continuation, err error) {
+	if cfg != nil {
+		p, err := newPolicyStores(ctx, *cfg)
+		if err != nil {
+			return policy, err
+		}
+		return p.decide(ctx, nil), ctx.Err()
+	}
+	found := map[string]snapshot.FoundPolicy{}
+	policy.Unknown = "the stores do not record their retention"
+	for _, p := range repository.Places {
+		stored, err := snapshot.ReadPolicy(ctx, p.Store, repository.Product)
+		if err == nil {
+			found[p.Name] = snapshot.FoundPolicy{Policy: &stored}
+		} else if !errors.Is(err, object.ErrNotFound) {
+			policy.Unknown, policy.Unread = fmt.Sprintf("the stored retention cannot be read (store %s: %v)", p.Name, err), true
+		}
+	}
+	if stored := snapshot.MergePolicies(found, nil); stored != nil {
+		policy.Policy = *stored
+	}
+	return policy, ctx.Err()
+}
+
+// decide reads the stores, and returns the policy that is in force.
+func (p *policyStores) decide(ctx context.Context, weaken []snapshot.PolicyPart) snapshot.Continuation {
+	configured := p.configured
+	configured.Weaken = weaken
+	p.found = p.find(ctx, configured.Stores)
+	further := snapshot.ContinuePolicy(configured, p.found, p.followed, time.Now()).Policy.Stores[len(configured.Stores):]
+	maps.Copy(p.found, p.find(ctx, further))
+	if stored := snapshot.MergePolicies(p.found, p.followed); stored == nil || stored.Retention == nil {
+		p.findOutlived(ctx)
+	}
+	next := snapshot.ContinuePolicy(configured, p.found, p.followed, time.Now())
+	if !next.Provisional {
+		p.followed = &next.Policy
+	}
+	return next
+}
+
+// find asks the stores side by side. One that hangs is given up soon, if the policy is known without it.
+func (p *policyStores) find(ctx context.Context, stores []snapshot.PolicyStore) map[string]snapshot.FoundPolicy {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type answer struct {
+		url string
+		snapshot.FoundPolicy
+	}
+	answers, found := make(chan answer, len(stores)), map[string]snapshot.FoundPolicy{}
+	for _, s := range stores {
+		found[s.URL] = snapshot.FoundPolicy{Err: fmt.Errorf("it does not answer in time: %w", object.ErrUnavailable)}
+		if store, err := p.store(ctx, s); err != nil {
+			answers <- answer{s.URL, snapshot.FoundPolicy{Err: err}}
+		} else {
+			go func() { answers <- answer{s.URL, snapshot.FindPolicy(ctx, store, p.cfg.Product)} }()
+		}
+	}
+	patience := time.NewTimer(2 * storeTimeout)
+	defer patience.Stop()
+	if snapshot.MergePolicies(p.found, p.followed) != nil {
+		patience.Reset(storeTimeout / 3)
+	}
+	for range stores {
+		select {
+		case a := <-answers:
+			if found[a.url] = a.FoundPolicy; a.Policy != nil || a.Newest != "" || a.Err == nil && a.url == stores[0].URL {
+				patience.Reset(policyPatience)
+			}
+		case <-patience.C:
+			return found
+		case <-ctx.Done():
+			return found
+		}
+	}
+	return found
+}
+
+// findOutlived looks for a trace of the retention in stores that do not record it.
+func (p *policyStores) findOutlived(ctx context.Context) {
+	if p.configured.Retention != (snapshot.PartialRetention{}) {
+		return
+	}
+	for address, f := range p.found {
+		if f.Err != nil || f.Newest == "" {
+			continue
+		}
+		codec, err := newCodec(nil, p.cfg.Encryption.Identity)
+		if err == nil {
+			repository := &snapshot.Repository{Product: p.cfg.Product, Codec: codec}
+			f.Outlived, err = repository.Outlived(ctx, snapshot.NamedStore{Store: p.open[address]})
+		}
+		f.Err = err
+		p.found[address] = f
+	}
+}
+
+// write brings the policy to each store that answered and has another copy. It returns how many stores have it now.
+func (p *policyStores) write(ctx context.Context, policy snapshot.Policy) (have int, failed error) {
+	ctx, cancel := context.WithTimeout(ctx, policyWriteTimeout)
+	defer cancel()
+	errs := make([]error, len(policy.Stores))
+	var writes sync.WaitGroup
+	for i, s := range policy.Stores {
+		here := policy
+		here.Here = s.URL
+		switch f := p.found[s.URL]; {
+		case f.Policy != nil && f.Policy.Equal(here) && f.Policy.Here == here.Here:
+		case f.Err != nil && !errors.Is(f.Err, snapshot.ErrDamaged):
+			errs[i] = f.Err
+		case p.open[s.URL] == nil:
+			errs[i] = errors.New("it was not asked yet")
+		default:
+			writes.Go(func() { errs[i] = snapshot.WritePolicy(ctx, p.open[s.URL], p.cfg.Product, here) })
+		}
+	}
+	writes.Wait()
+	for i, err := range errs {
+		if err == nil {
+			have++
+		} else {
+			failed = errors.Join(failed, fmt.Errorf("store %s: %w", policy.Stores[i].Name, err))
+		}
+	}
+	return have, failed
+}
+
+// store opens a store for the objects of the policy, which are never locked.
+func (p *policyStores) store(ctx context.Context, s snapshot.PolicyStore) (object.Store, error) {
+	if p.open[s.URL] == nil {
+		s.Lock = snapshot.ObjectLock{}
+		opened, err := openStores(ctx, []config.DumpStore{p.withCredentials(s)})
+		if err != nil {
+			return nil, err
+		}
+		p.open[s.URL] = opened[0].Store
+	}
+	return p.open[s.URL], nil
+}
+
+// withCredentials returns how a store of the policy is opened. One that the configuration leaves out gets the credentials of a
+// configured store at the same S3 endpoint, or else the SDK's own.
+func (p *policyStores) withCredentials(s snapshot.PolicyStore) config.DumpStore {
+	store := config.DumpStore{Name: s.Name, URL: s.URL, ObjectLock: config.ObjectLock(s.Lock)}
+	at := slices.IndexFunc(p.cfg.Stores, func(c config.DumpStore) bool { return c.Name == s.Name && c.URL == s.URL })
+	if at < 0 {
+		at = slices.IndexFunc(p.cfg.Stores, func(c config.DumpStore) bool { return serviceOf(c.URL) == serviceOf(s.URL) })
+	}
+	if at >= 0 {
+		store.S3 = p.cfg.Stores[at].S3
+	}
+	return store
+}
+
+// serviceOf names the service that a store's URL leads to.
+func serviceOf(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return address
+	}
+	return u.Scheme + " " + u.Query().Get("endpoint")
+}

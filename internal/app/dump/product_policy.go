@@ -1,0 +1,49 @@
+package dump
+
+import (
+	"context"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// productPolicy is the product's policy of the inventory on its way from the leading watcher into the stores.
+type productPolicy struct {
+	// told is what the leader said last, nil before.
+	told atomic.Pointer[topology.Policy]
+	// tried is what was last written, and retryAt when to write it again: zero if every store took it.
+	tried   *topology.Policy
+	retryAt time.Time
+}
+
+// storeProductPolicy writes the product's policy to the stores when it is new. A recovery from total loss reads it there.
+func (s *Setup) storeProductPolicy(ctx context.Context) {
+	p := &s.product
+	told := p.told.Load()
+	due := !reflect.DeepEqual(told, p.tried) || !p.retryAt.IsZero() && time.Now().After(p.retryAt)
+	if told == nil || !due || s.policy.Halt != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, policyWriteTimeout)
+	defer cancel()
+	var writes sync.WaitGroup
+	var failed atomic.Bool
+	for _, store := range s.stores {
+		writes.Go(func() {
+			if err := snapshot.WriteProductPolicy(ctx, store.Store, s.cfg.Product, *told); err != nil {
+				failed.Store(true)
+				if p.retryAt.IsZero() {
+					s.Log.Warn("a store does not have the product's policy yet", "store", store.Name, "error", err)
+				}
+			}
+		})
+	}
+	writes.Wait()
+	if p.tried, p.retryAt = told, (time.Time{}); failed.Load() {
+		p.retryAt = time.Now().Add(incompleteLookEvery)
+	}
+}

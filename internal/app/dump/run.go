@@ -1,0 +1,146 @@
+package dump
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/backup"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+)
+
+// How often a running service reads the stored policy: while it writes no backups, while a store lacks the policy, and otherwise.
+const (
+	haltedLookEvery     = 5 * time.Second
+	incompleteLookEvery = time.Minute
+	completeLookEvery   = time.Hour
+)
+
+// Run runs the dump service until ctx ends. run gets the service, and returns when its context ends. It is called again with a new
+// service when the policy changes, for instance because a store that was away has another one.
+func (s *Setup) Run(ctx context.Context, run func(context.Context, *backup.Service)) error {
+	for s.continuePolicy(ctx); ctx.Err() == nil; {
+		service, err := s.newService(ctx)
+		if err != nil {
+			return err
+		}
+		running, stop := context.WithCancel(ctx)
+		watched := make(chan struct{})
+		go func() {
+			defer close(watched)
+			defer stop()
+			s.awaitOtherPolicy(running)
+		}()
+		run(running, service)
+		stop()
+		<-watched
+	}
+	return nil
+}
+
+// Once gives run a dump service for a single backup. It fails if the policy allows none.
+func (s *Setup) Once(ctx context.Context, run func(*backup.Service) error) error {
+	s.continuePolicy(ctx)
+	if err := errors.Join(ctx.Err(), s.policy.Halt); err != nil {
+		return err
+	}
+	service, err := s.newService(ctx)
+	if err != nil {
+		return err
+	}
+	err = run(service)
+	s.storeProductPolicy(ctx)
+	return err
+}
+
+// Weaken stores the policy with these parts as the configuration has them, and returns it. It fails if no store takes it.
+func (s *Setup) Weaken(ctx context.Context, parts []snapshot.PolicyPart) (snapshot.Policy, error) {
+	next := s.policies.decide(ctx, parts)
+	if err := errors.Join(ctx.Err(), next.Halt); err != nil {
+		return next.Policy, err
+	}
+	have, err := s.policies.write(ctx, next.Policy)
+	if have == 0 {
+		return next.Policy, err
+	}
+	if err != nil {
+		s.Log.Warn("a store does not have the backups' policy yet", "error", err)
+	}
+	return next.Policy, nil
+}
+
+// continuePolicy decides the policy, stores it, and logs what is new about it.
+func (s *Setup) continuePolicy(ctx context.Context) {
+	next := s.policies.decide(ctx, nil)
+	if ctx.Err() != nil {
+		return
+	}
+	s.logPolicy(next)
+	first := len(s.policy.Policy.Stores) == 0
+	s.policy = next
+	// After a weakening this process has an outdated configuration, which would undo it.
+	if next.Provisional || !first && next.Policy.Weakened.After(s.began) {
+		return
+	}
+	_, err := s.policies.write(ctx, next.Policy)
+	if err != nil && !s.policyIncomplete && ctx.Err() == nil {
+		s.Log.Warn("a store does not have the backups' policy yet", "error", err)
+	}
+	s.policyIncomplete = err != nil
+}
+
+// logPolicy logs how the policy differs from the one before.
+func (s *Setup) logPolicy(next snapshot.Continuation) {
+	for _, text := range next.Weaker {
+		if !slices.Contains(s.policy.Weaker, text) {
+			s.Log.Warn("the configuration is weaker than the backups' policy", "what", text)
+		}
+	}
+	for _, store := range next.Policy.Stores[len(s.cfg.Stores):] {
+		if !slices.Contains(s.policy.Policy.Stores, store) {
+			s.Log.Info("the backups' policy has a further store", "store", store.Name, "url", store.URL)
+		}
+	}
+	if next.Unknown != "" && s.policy.Unknown == "" && next.Halt == nil {
+		s.Log.Warn("no backup expires", "why", next.Unknown)
+	}
+}
+
+// awaitOtherPolicy keeps the stores' copies up to date. It returns when another policy is in force, or ctx ends.
+func (s *Setup) awaitOtherPolicy(ctx context.Context) {
+	was, looked := s.policy, time.Now()
+	for retry.Sleep(ctx, time.Second) {
+		s.storeProductPolicy(ctx)
+		every := completeLookEvery
+		if s.policy.Halt != nil {
+			every = haltedLookEvery
+		} else if s.policy.Provisional || s.policyIncomplete {
+			every = incompleteLookEvery
+		}
+		if time.Since(looked) < every {
+			continue
+		}
+		s.continuePolicy(ctx)
+		if looked = time.Now(); !s.policy.Policy.Equal(was.Policy) || (s.policy.Halt == nil) != (was.Halt == nil) {
+			s.Log.Info("the backups' policy has changed", "policy", s.policy.Policy.String())
+			return
+		}
+	}
+}
+
+// halted is the work of a service that must write no backups. The watchers get the reason as that of a failed snapshot.
+type halted struct {
+	backup.Operations
+	why error
+}
+
+func (h halted) Take(context.Context, backup.TakeOptions, func(snapshot.Progress)) (snapshot.Manifest, error) {
+	return snapshot.Manifest{}, h.why
+}
+
+func (h halted) Ship(context.Context, string, func() binlog.Chain, func(backup.Shipped)) error {
+	return h.why
+}

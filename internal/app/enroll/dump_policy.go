@@ -1,0 +1,127 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// backups are those that a new dump server continues.
+type backups struct {
+	// store is their URL, and keys open it. hasKeys is false where the host needs none; a preview may not know them.
+	store   string
+	keys    api.StoreKeys
+	hasKeys bool
+	// encryption is that of the person's identity and of the stored policy.
+	encryption Encryption
+}
+
+// planBackups finds the product's backups and their policy, and adds the steps that lead the next dump server to them. What cannot
+// be read here is left to the dump service, which continues the policy by itself and refuses plain backups after encrypted ones.
+func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backups {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	watchers := backups{store: grant.Store, keys: h.StoreKeys, hasKeys: isBucket(grant.Store) && h.StoreKeys != api.StoreKeys{}}
+	if grant.StoreHasKeys {
+		watchers.keys, watchers.hasKeys = cmp.Or(grant.StoreKeys, h.StoreKeys), true
+	}
+	at := func(url string) backups {
+		if url == grant.Store && h.StoreKeys == (api.StoreKeys{}) {
+			return watchers
+		}
+		return backups{store: url, keys: h.StoreKeys, hasKeys: isBucket(url) && h.StoreKeys != api.StoreKeys{}}
+	}
+	earlier := at(grant.Store)
+	if store := watchers.existing(ctx); store != nil {
+		if address, err := snapshot.ReadAddress(ctx, store, h.product); err == nil {
+			earlier = at(address.URL)
+		}
+	}
+	b := at(cmp.Or(h.BackupStore, earlier.store))
+	policy, unread := b.policy(ctx, h.product)
+	if b.store != earlier.store {
+		if policy == nil && !unread {
+			policy, _ = earlier.policy(ctx, h.product)
+			h.planMove(p, b, policy)
+		}
+		h.planAddress(p, watchers, b.store)
+	}
+	b.encryption = h.Encryption
+	if policy == nil && unread { // the dump service adds the identity's recipient to those that it reads
+		b.encryption.Recipients = nil
+	}
+	if policy == nil {
+		p.note("If %s has backups of %s, their retention, encryption, object lock and further stores continue.", b.store, h.product)
+		return b
+	}
+	p.note("The backups in %s continue with their policy: %s.", b.store, policy)
+	b.encryption.Recipients = policy.RecipientsWith(h.Encryption.Recipients)
+	if len(policy.Stores) > 1 {
+		h.outcome = append(h.outcome, "The backups have further stores. \"failoverd backup run --check\" says whether this host reaches them.")
+	}
+	return b
+}
+
+// planMove adds the step that brings the policy of earlier backups to a new store. policy may be nil.
+func (h *host) planMove(p *Plan, to backups, policy *snapshot.Policy) {
+	if policy == nil {
+		return
+	}
+	p.add("copy the backups' policy to "+to.store, func(ctx context.Context) error {
+		store, err := to.open(ctx)
+		if err != nil {
+			return err
+		}
+		return snapshot.WritePolicy(ctx, store, h.product, *policy)
+	})
+}
+
+// planAddress adds the step that records in the watchers' store where the backups are. Backups are of use without it.
+func (h *host) planAddress(p *Plan, watchers backups, url string) {
+	p.add("record in the watchers' store where the backups are", func(ctx context.Context) error {
+		store, err := watchers.open(ctx)
+		if err == nil {
+			err = snapshot.WriteAddress(ctx, store, h.product, snapshot.Address{URL: url})
+		}
+		if err != nil {
+			h.outcome = append(h.outcome, fmt.Sprintf("The next dump server needs --backup-store too, for the watchers' store could not "+
+				"record it: %v", err))
+		}
+		return ctx.Err()
+	})
+}
+
+func (b backups) open(ctx context.Context) (object.Store, error) {
+	return s3.Open(ctx, b.store, s3.Options{AccessKeyID: b.keys.Access, SecretAccessKey: b.keys.Secret})
+}
+
+// existing opens the store for reading. It returns nil where the keys are not known yet, and for a directory that opening would create.
+func (b backups) existing(ctx context.Context) object.Store {
+	if b.hasKeys && b.keys == (api.StoreKeys{}) || !isBucket(b.store) && !exists(directoryOf(b.store)) {
+		return nil
+	}
+	store, err := b.open(ctx)
+	if err != nil {
+		return nil
+	}
+	return store
+}
+
+// policy returns the stored policy, or nil. unread says that the store may have one all the same.
+func (b backups) policy(ctx context.Context, product string) (_ *snapshot.Policy, unread bool) {
+	store := b.existing(ctx)
+	if store == nil {
+		return nil, isBucket(b.store)
+	}
+	policy, err := snapshot.ReadPolicy(ctx, store, product)
+	if err != nil {
+		return nil, !errors.Is(err, object.ErrNotFound)
+	}
+	return &policy, false
+}

@@ -1,0 +1,39 @@
+package enroll
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+func TestNewDumpHostContinuesTheBackups(t *testing.T) {
+	watchers, own := "file://"+t.TempDir(), "file://"+t.TempDir()
+	enroll := func(o Options) config.Dump {
+		h, plan := &host{Options: o, product: "shop"}, &Plan{}
+		b := h.planBackups(t.Context(), plan, api.Grant{Settings: api.Settings{Store: watchers}})
+		for _, step := range plan.Steps {
+			require.NoError(t, step.do(t.Context()), step.Text)
+		}
+		written, err := config.LoadDump(saved(t, dumpYAML("shop", "db4", "127.0.0.1:3306", "dump", b.store, false, false)+b.encryption.yaml()))
+		require.NoError(t, err)
+		return written
+	}
+	key := Encryption{Identity: "a private key", Recipients: []string{"age1host"}}
+	assert.Equal(t, key.Recipients, enroll(Options{Encryption: key}).Encryption.Recipients)
+	store, err := backups{store: watchers}.open(t.Context())
+	require.NoError(t, err)
+	policy := snapshot.Policy{Recipients: []string{"age1safe", "age1host"}, Retention: &snapshot.DefaultRetention}
+	require.NoError(t, snapshot.WritePolicy(t.Context(), store, "shop", policy))
+
+	assert.Equal(t, config.Encryption{Recipients: policy.Recipients}, enroll(Options{}).Encryption, "without --identity")
+	assert.Equal(t, policy.Recipients, enroll(Options{Encryption: key}).Encryption.Recipients, "with one of the keys")
+	assert.Equal(t, policy.Recipients, enroll(Options{BackupStore: own}).Encryption.Recipients, "into a new store")
+	moved, _ := backups{store: own}.policy(t.Context(), "shop")
+	assert.Equal(t, &policy, moved)
+	assert.Equal(t, own, enroll(Options{}).Stores[0].URL, "the next host finds that store")
+}

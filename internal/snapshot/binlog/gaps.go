@@ -1,0 +1,41 @@
+package binlog
+
+import (
+	"context"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// Sweep is Repository.Sweep that also keeps the snapshots from which a restore continues after the gaps in the store's binary log.
+func Sweep(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, ask snapshot.SweepRequest) (snapshot.SweepReport, error) {
+	s, err := openShelf(ctx, r, p, nil)
+	if err == nil {
+		ask.Gaps, err = s.gaps(ctx)
+	}
+	if err != nil {
+		return snapshot.SweepReport{}, err
+	}
+	return r.Sweep(ctx, p, ask)
+}
+
+// gaps returns where each unbroken part of the log begins. It reads a few headers for each part, for all its segments name its Run.
+func (s *shelf) gaps(ctx context.Context) (gaps []snapshot.LogGap, err error) {
+	for timeline := range s.written {
+		for ids := s.of(timeline); len(ids) > 0; {
+			last, found, err := s.headerUpTo(ctx, ids)
+			if err != nil {
+				return nil, err
+			}
+			if !found || last.Run.Needs.Empty() {
+				break
+			}
+			gaps = append(gaps, snapshot.LogGap{Timeline: timeline, Needs: last.Run.Needs})
+			at, err := s.search(ctx, ids, func(header Segment) bool { return header.Run.Needs.Equal(last.Run.Needs) })
+			if err != nil {
+				return nil, err
+			}
+			ids = ids[:min(at, len(ids)-1)]
+		}
+	}
+	return gaps, nil
+}

@@ -1,0 +1,284 @@
+package snapshot
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// PolicyPart is a part of a Policy that a person can give up.
+type PolicyPart string
+
+// The parts of a policy, as the command line names them.
+const (
+	PartRetention  PolicyPart = "retention"
+	PartEncryption PolicyPart = "encryption"
+	PartObjectLock PolicyPart = "object-lock"
+	PartStores     PolicyPart = "stores"
+)
+
+// PolicyParts are all of them.
+var PolicyParts = []PolicyPart{PartRetention, PartEncryption, PartObjectLock, PartStores}
+
+// weakenCommand is the command that gives a part up.
+func weakenCommand(part PolicyPart) string {
+	return fmt.Sprintf("%q", "failoverd backup run --weaken "+part)
+}
+
+// ConfiguredPolicy is what a dump service's configuration says. What it leaves out is continued from the stores.
+type ConfiguredPolicy struct {
+	Retention PartialRetention
+	// Recipients are those that it names, and OfIdentity the public keys of its identity.
+	Recipients, OfIdentity []string
+	Stores                 []PolicyStore
+	// Weaken are the parts in which it counts although it is weaker than the stored policy.
+	Weaken []PolicyPart
+}
+
+// Continuation is the policy that is in force for a configuration.
+type Continuation struct {
+	Policy Policy
+	// Weaker has a sentence for each value of the configuration that is not applied. Unknown says why the retention is not known.
+	Weaker  []string
+	Unknown string
+	// Unread says that the retention is not known because a store or its policy cannot be read.
+	Unread bool
+	// Halt says why no backup may be written: it would be a plain one where encrypted ones may be meant.
+	Halt error
+	// Provisional says that the policy must not be stored, for that would hide what cannot be read.
+	Provisional bool
+}
+
+// ContinuePolicy decides the policy. found is by the URL of the store, and has at least the configured ones. last is the policy that
+// this process has followed so far, or nil.
+func ContinuePolicy(c ConfiguredPolicy, found map[string]FoundPolicy, last *Policy, now time.Time) Continuation {
+	k := continuing{ConfiguredPolicy: c, found: found, stored: MergePolicies(found, last)}
+	var was Policy
+	if k.stored != nil {
+		was = *k.stored
+	}
+	k.Policy = Policy{Changed: was.Changed, Weakened: was.Weakened}
+	k.stores(was)
+	k.retention(was)
+	k.encryption(was)
+	// Each time is later than the stored one, whatever this machine's clock says.
+	if len(c.Weaken) > 0 {
+		k.Policy.Weakened = slices.MaxFunc([]time.Time{now.UTC(), was.Weakened.Add(time.Second)}, time.Time.Compare)
+	}
+	if !k.Policy.Equal(was) {
+		k.Policy.Changed = slices.MaxFunc([]time.Time{now.UTC(), was.Changed.Add(time.Second)}, time.Time.Compare)
+	}
+	if k.stored == nil && !slices.ContainsFunc(c.Stores, func(s PolicyStore) bool { return found[s.URL].answered() }) {
+		k.Halt = fmt.Errorf("read the backups' policy: %w", k.unread())
+	}
+	k.Provisional = k.Halt != nil || k.stored == nil && len(c.Weaken) == 0 && errors.Is(k.unread(), ErrDamaged)
+	return k.Continuation
+}
+
+// answered reports whether the store could be read, even if its policy is damaged.
+func (f FoundPolicy) answered() bool { return f.Err == nil || errors.Is(f.Err, ErrDamaged) }
+
+// ErrWouldBePlain is the Halt of a configuration without encryption.
+var ErrWouldBePlain = errors.New("no unencrypted backup is written")
+
+type continuing struct {
+	ConfiguredPolicy
+	Continuation
+	found  map[string]FoundPolicy
+	stored *Policy // nil if no copy can be read
+}
+
+func (k *continuing) weakens(part PolicyPart) bool { return slices.Contains(k.Weaken, part) }
+
+func (k *continuing) keep(part PolicyPart, format string, args ...any) {
+	k.Weaker = append(k.Weaker, fmt.Sprintf(format, args...)+". The stored value stays in force. "+weakenCommand(part)+" accepts the change")
+}
+
+// unread returns the errors of the configured stores whose policy is not known.
+func (k *continuing) unread() (errs error) {
+	for _, s := range k.Stores {
+		if err := k.found[s.URL].Err; err != nil {
+			errs = errors.Join(errs, fmt.Errorf("store %s: %w", s.Name, err))
+		}
+	}
+	return errs
+}
+
+// stores are the configured ones with the stronger object lock each, and then the stored ones that the configuration leaves out.
+func (k *continuing) stores(was Policy) {
+	stores, left := slices.Clone(k.Stores), slices.Clone(was.Stores)
+	matched := make([]bool, len(stores))
+	for _, same := range []func(configured, stored PolicyStore) bool{
+		func(c, s PolicyStore) bool { return c.URL == s.URL },
+		func(c, s PolicyStore) bool { p := k.found[c.URL].Policy; return p != nil && p.Here == s.URL }, // it has another address now
+		func(c, s PolicyStore) bool { return c.Name == s.Name },                                        // a person has replaced it
+	} {
+		for i, c := range stores {
+			if at := slices.IndexFunc(left, func(s PolicyStore) bool { return same(c, s) }); at >= 0 && !matched[i] {
+				stores[i].Lock, matched[i] = k.lock(c, left[at].Lock), true
+				left = slices.Delete(left, at, at+1)
+			}
+		}
+	}
+	if !k.weakens(PartStores) {
+		for _, s := range left {
+			for slices.ContainsFunc(stores, func(other PolicyStore) bool { return other.Name == s.Name }) {
+				s.Name += "-2"
+			}
+			stores = append(stores, s)
+		}
+	}
+	k.Policy.Stores = stores
+}
+
+func (k *continuing) lock(s PolicyStore, stored ObjectLock) ObjectLock {
+	if k.weakens(PartObjectLock) || !strings.HasPrefix(s.URL, "s3:") { // a directory has no lock
+		return s.Lock
+	}
+	lock := s.Lock.stronger(stored)
+	if s.Lock != (ObjectLock{}) && lock != s.Lock {
+		k.keep(PartObjectLock, "objectLock of store %s is %s, and the stored policy has %s", s.Name, s.Lock, stored)
+	}
+	return lock
+}
+
+func (k *continuing) retention(was Policy) {
+	named := k.Retention != PartialRetention{}
+	switch {
+	case was.Retention != nil:
+		wanted := k.Retention.Over(*was.Retention)
+		if longer := wanted.Longer(*was.Retention); longer != wanted && !k.weakens(PartRetention) {
+			k.keep(PartRetention, "retention is %s, and the stored policy has %s", wanted, *was.Retention)
+			wanted = longer
+		}
+		k.Policy.Retention = &wanted
+	case k.weakens(PartRetention):
+		k.Policy.Retention = new(k.Retention.Over(DefaultRetention))
+	case k.unread() != nil:
+		k.Unread = true
+		k.Unknown = fmt.Sprintf("the stored retention cannot be read (%s). If it is lost for good, %s stores the configured one",
+			oneLine(k.unread()), weakenCommand(PartRetention))
+	case !named && slices.ContainsFunc(k.Stores, func(s PolicyStore) bool { return k.found[s.URL].Outlived }):
+		k.Unknown = "the stores do not record their retention, and hold older snapshots than the default keeps. Set retention in dump.yaml"
+	default:
+		k.Policy.Retention = new(k.Retention.Over(DefaultRetention))
+	}
+}
+
+func (k *continuing) encryption(was Policy) {
+	p := &k.Policy
+	switch {
+	case len(k.Recipients) > 0:
+		p.Recipients = k.Recipients
+	case k.weakens(PartEncryption), was.Plain: // an identity only opens the older backups then
+	default:
+		p.Recipients = was.RecipientsWith(k.OfIdentity)
+	}
+	if len(p.Recipients) > 0 {
+		return
+	}
+	if p.Plain = was.Plain || k.weakens(PartEncryption); !p.Plain {
+		k.Halt = k.whyNotPlain()
+	}
+}
+
+// whyNotPlain refuses plain backups after encrypted ones, and where it is not known what came before.
+func (k *continuing) whyNotPlain() error {
+	var newest FoundPolicy
+	for _, f := range k.found {
+		if f.Newest > newest.Newest {
+			newest = f
+		}
+	}
+	const help = "Set encryption.identity or encryption.recipients in dump.yaml, or give \"failoverd enroll\" the flag --identity. " +
+		"%s allows plain backups"
+	preferred := k.found[k.Stores[0].URL]
+	switch {
+	case newest.Encrypted:
+		return fmt.Errorf("%w: snapshot %s is encrypted, and the stores do not say for whom. "+help, ErrWouldBePlain, newest.Newest,
+			weakenCommand(PartEncryption))
+	case k.stored == nil && newest.Newest == "" && (preferred.Err != nil || errors.Is(k.unread(), ErrDamaged)):
+		return fmt.Errorf("%w while the stored policy cannot be read (%s). "+help, ErrWouldBePlain,
+			oneLine(k.unread()), weakenCommand(PartEncryption))
+	}
+	return nil
+}
+
+func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
+
+// MergePolicies returns the one policy that the copies stand for, or nil if there is none. last may be nil. Copies differ after a
+// store was away. The stronger value counts then, unless a person has weakened the policy since.
+func MergePolicies(found map[string]FoundPolicy, last *Policy) *Policy {
+	var copies []Policy
+	for _, f := range found {
+		if f.Policy != nil {
+			copies = append(copies, *f.Policy)
+		}
+	}
+	if last != nil {
+		copies = append(copies, *last)
+	}
+	if len(copies) == 0 {
+		return nil
+	}
+	slices.SortFunc(copies, func(a, b Policy) int {
+		return cmp.Or(b.Weakened.Compare(a.Weakened), b.Changed.Compare(a.Changed), strings.Compare(a.Here, b.Here))
+	})
+	p := copies[0]
+	p.Here, p.Stores = "", slices.Clone(p.Stores)
+	for _, older := range copies[1:] {
+		p.Retention = cmp.Or(p.Retention, older.Retention)
+		if len(p.Recipients) == 0 && !p.Plain {
+			p.Recipients = older.Recipients
+		}
+		if !older.Weakened.Equal(p.Weakened) {
+			continue
+		}
+		if older.Retention != nil {
+			p.Retention = new(p.Retention.Longer(*older.Retention))
+		}
+		for _, s := range older.Stores {
+			same := slices.IndexFunc(p.Stores, func(other PolicyStore) bool { return other.URL == s.URL })
+			if same >= 0 {
+				p.Stores[same].Lock = p.Stores[same].Lock.stronger(s.Lock)
+			} else if !slices.ContainsFunc(p.Stores, func(other PolicyStore) bool { return other.Name == s.Name }) {
+				p.Stores = append(p.Stores, s)
+			}
+		}
+	}
+	return &p
+}
+
+// RecipientsWith returns the policy's recipients, and after them those of the others that it lacks.
+func (p Policy) RecipientsWith(others []string) []string {
+	all := slices.Clone(p.Recipients)
+	for _, r := range others {
+		if !slices.Contains(all, r) {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// Equal reports whether both govern backups alike, and go back to the same weakening.
+func (p Policy) Equal(other Policy) bool {
+	return p.Keeps() == other.Keeps() && slices.Equal(p.Recipients, other.Recipients) && p.Plain == other.Plain &&
+		slices.Equal(p.Stores, other.Stores) && p.Weakened.Equal(other.Weakened)
+}
+
+// Keeps returns the policy's retention, or UnknownRetention.
+func (p Policy) Keeps() Retention { return *cmp.Or(p.Retention, &UnknownRetention) }
+
+// stronger returns the lock that protects as much as either.
+func (l ObjectLock) stronger(other ObjectLock) ObjectLock {
+	if l.Mode == "" || other.Mode == "compliance" {
+		l.Mode = other.Mode
+	}
+	l.Days = max(l.Days, other.Days)
+	return l
+}
+
+func (l ObjectLock) String() string { return fmt.Sprintf("{mode: %s, days: %d}", l.Mode, l.Days) }

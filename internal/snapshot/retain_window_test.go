@@ -1,0 +1,131 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const aDay = 24 * time.Hour
+
+// upTo is the first n transactions of one server.
+func upTo(t *testing.T, n string) topology.GTIDSet {
+	set, err := topology.ParseGTIDSet("3E11FA47-71CA-11E1-9E33-C80AA9429562:1-" + n)
+	require.NoError(t, err)
+	return set
+}
+
+func TestRetentionKeepsWhatRestoresNeed(t *testing.T) {
+	at := func(name string, age time.Duration, timeline uint64, executed string) Manifest {
+		return Manifest{ID: name, Point: noon.Add(-age), Timeline: timeline, GTIDs: upTo(t, executed), Format: Format}
+	}
+	damaged := func(m Manifest) Manifest { m.Damage = "lost pieces"; return m }
+	sealed := func(m Manifest, full bool) Manifest { m.Format, m.Encrypted, m.Full = 0, true, full; return m }
+	for name, c := range map[string]struct {
+		Holdings
+		expired []string
+		logFrom time.Duration
+	}{
+		"the snapshot before the window": {Holdings{Logged: true, Manifests: []Manifest{at("a", 50*aDay, 1, "2"), at("b", 40*aDay, 1, "3"),
+			at("c", aDay, 1, "4")}}, []string{"a"}, 40 * aDay},
+		"the last one before a doubt": {Holdings{Timelines: Timelines{{Number: 1}, {Number: 2, Parent: 1, Fork: upTo(t, "3"), Doubt: "filter"}},
+			Manifests: []Manifest{at("a", 52*aDay, 1, "2"), at("b", 51*aDay, 1, "3"), at("late", 50*aDay, 1, "4"), at("c", 49*aDay, 2, "5"),
+				at("d", 0, 2, "6")}}, []string{"a", "late", "c"}, 51 * aDay},
+		"not once the doubt is over": {Holdings{Timelines: Timelines{{Number: 1}, {Number: 2, Parent: 1, Fork: upTo(t, "3"), Doubt: "filter"},
+			{Number: 3, Parent: 1, Fork: upTo(t, "3")}}, Manifests: []Manifest{at("a", 51*aDay, 1, "3"), at("b", 0, 3, "6")}}, []string{"a"}, 0},
+		"the sound one before damaged ones": {Holdings{Manifests: []Manifest{at("a", 41*aDay, 1, "2"), at("b", 40*aDay, 1, "3"),
+			damaged(at("old", 20*aDay, 1, "4")), damaged(at("c", 2*aDay, 1, "5")), at("d", 0, 1, "6")}}, []string{"a", "old"}, 40 * aDay},
+		"a damaged one stands for no day": {Holdings{Manifests: []Manifest{damaged(at("a", 10*aDay+time.Hour, 1, "2")), at("b", 10*aDay, 1, "3"),
+			at("c", 0, 1, "4")}}, []string{"a"}, 0},
+		"the full one before those that cannot be judged": {Holdings{Manifests: []Manifest{sealed(at("a", 42*aDay, 1, "2"), true),
+			sealed(at("b", 41*aDay, 1, "3"), true), sealed(at("c", 40*aDay, 1, "4"), false)}}, []string{"a"}, 41 * aDay},
+		"the first after a gap": {Holdings{Gaps: []LogGap{{1, upTo(t, "4")}}, Manifests: []Manifest{at("a", 2*aDay+50*time.Minute, 1, "2"),
+			at("b", 2*aDay+40*time.Minute, 1, "3"), at("c", 2*aDay+30*time.Minute, 1, "4"), at("d", 2*aDay+20*time.Minute, 1, "5"),
+			at("e", 0, 1, "6")}}, []string{"b", "d"}, 2*aDay + 30*time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			retained := Keep(DefaultRetention, c.Holdings, noon)
+			assert.Equal(t, c.expired, retained.Expired)
+			assert.Equal(t, c.logFrom, noon.Sub(retained.LogFrom))
+		})
+	}
+}
+
+func TestSweepKeepsLastTrustedSnapshotAndItsLog(t *testing.T) {
+	inBubble(t, func(t *testing.T, b sweepBench) {
+		on := func(timeline uint64, executed string) madeCopy {
+			return b.take(makeCopy{chunks: twoChunks("n"), unlike: func(m *Manifest) { m.Timeline, m.GTIDs = timeline, upTo(t, executed) }})
+		}
+		trusted := on(1, "2")
+		time.Sleep(time.Hour)
+		b.put("binlog/0000000001/000000000001")
+		require.NoError(t, PutTimelines(t.Context(), b.store, madeProduct,
+			Timelines{{Number: 2, Parent: 1, Fork: upTo(t, "3"), Began: time.Now(), Doubt: "it has a filter"}}))
+		time.Sleep(40 * aDay)
+		on(2, "4")
+		b.put("binlog/t000002-0000000001/000000000001")
+		time.Sleep(40 * aDay)
+		on(2, "5")
+		assert.Contains(t, b.sweep().Kept, Kept{trusted.ID, "the last trusted one"})
+		assert.Len(t, b.keys("binlog/"), 2)
+	})
+}
+
+func TestSweepKeepsWhatTheStoredPolicyKeeps(t *testing.T) {
+	inBubble(t, func(t *testing.T, b sweepBench) {
+		old := b.full()
+		time.Sleep(40 * aDay)
+		b.full()
+		d := &Repository{Product: madeProduct, Codec: b.codec, Places: []NamedStore{{"one", b.store}}}
+		expired := func(r SweepRequest) []string {
+			r.DryRun = true
+			report, err := d.Sweep(t.Context(), d.Places[0], r)
+			require.NoError(t, err)
+			return report.Expired
+		}
+		outlived, err := d.Outlived(t.Context(), d.Places[0])
+		require.NoError(t, err)
+		assert.True(t, outlived)
+		require.NoError(t, WritePolicy(t.Context(), b.store, madeProduct, Policy{Retention: &aYear}))
+		assert.Empty(t, expired(SweepRequest{Retention: DefaultRetention}))
+		assert.Equal(t, []string{old.ID}, expired(SweepRequest{Retention: DefaultRetention, Explicit: true}))
+		b.put("policy.json")
+		assert.Empty(t, expired(SweepRequest{Retention: DefaultRetention}), "it is damaged")
+	})
+}
+
+func TestSweepWorksInAStoreWithoutRoom(t *testing.T) {
+	for name, writer := range map[string]bool{"alone": false, "until a writer comes": true} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b sweepBench) {
+				old := b.full()
+				time.Sleep(40 * aDay)
+				b.full()
+				b.store.Inject(func(ctx context.Context, call objecttest.Call) objecttest.Fault {
+					if call.Method == "put" && strings.Contains(call.Key, "leases/sweeps") {
+						return objecttest.Fault{Err: errors.New("no space left on device")}
+					}
+					if call.Method == "delete" && writer {
+						_, err := b.store.Put(ctx, leaseKey(madeProduct, leaseWriter), nil, object.Always)
+						assert.NoError(t, err)
+					}
+					return objecttest.Fault{}
+				})
+				report, err := Sweep(t.Context(), b.request())
+				assert.Equal(t, []string{old.ID}, report.Expired)
+				assert.Equal(t, writer, errors.Is(err, ErrBusy), "%v", err)
+				assert.Equal(t, writer, len(b.keys("data/"+old.ID)) > 0)
+				b.everythingListedIsWhole()
+			})
+		})
+	}
+}
