@@ -1,0 +1,33 @@
+package arch
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// parsers are the marks of a kind of parser, and the one package that may have them.
+var parsers = []struct {
+	home, what string
+	marks      *regexp.Regexp
+}{
+	{"internal/mysql/event", "reads an event's type byte", regexp.MustCompile(`(?i:raw|rawdata|header)\[4\]|replication\.EventType\(`)},
+	{"internal/mysql/sqltext", "looks for SQL comments or quotes", regexp.MustCompile(`"/\*!?"|/\\\*\[\^|/\\\*\.|(== |case )'` + "`'")},
+	{"internal/mysql/sqltext", "parses foreign keys", regexp.MustCompile(`FOREIGN KEY \\\(|REFERENCES \(\?`)},
+	{"internal/topology", "parses MySQL's version", regexp.MustCompile(`Sscanf\(.*"%d\.%d|(Split|SplitN|Cut)\((?i:[\w.]*version), "\."`)},
+}
+
+func TestEachParserExistsOnce(t *testing.T) {
+	for _, s := range everyGo(t) {
+		if s.isTest() || strings.HasPrefix(s.dir(), realWorld) || strings.HasPrefix(s.dir(), "internal/test/") {
+			continue
+		}
+		for _, p := range parsers {
+			if s.dir() != p.home {
+				assert.Empty(t, p.marks.FindString(s.text), "%s %s: that is for %s", s.path, p.what, p.home)
+			}
+		}
+	}
+}
