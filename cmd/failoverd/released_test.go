@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -99,10 +100,28 @@ func verifyReleasedSnapshots(t *testing.T, release released.Release) {
 	require.Zero(t, code, errs)
 	var list []struct{ ID string }
 	require.NoError(t, json.Unmarshal([]byte(out), &list))
-	require.Len(t, list, 2)
+	require.GreaterOrEqual(t, len(list), 2)
 	for _, s := range list {
 		code, out, errs := alone(t, "snapshot", "verify", "shop", s.ID, store)
 		require.Zero(t, code, errs)
 		assert.Contains(t, out, "is as it was written")
+	}
+}
+
+func TestSnapshotsThatLostDeltaPiecesAreShownAsDamaged(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, released.Third.Unpack(dir))
+	store := "--store=file://" + filepath.Join(dir, "copies", "damaged")
+	code, out, errs := alone(t, "backup", "ls", "shop", store, "-o", "json")
+	require.Zero(t, code, errs)
+	var list []struct{ ID, Damage string }
+	require.NoError(t, json.Unmarshal([]byte(out), &list))
+	require.Len(t, list, 3)
+	for _, s := range list {
+		damaged := slices.Contains(released.DamagedSnapshots, s.ID)
+		assert.Equal(t, damaged, strings.HasPrefix(s.Damage, "shop.orders: "), "%s: %s", s.ID, s.Damage)
+		code, out, errs := alone(t, "backup", "verify", "shop", s.ID, store, "--quick")
+		assert.Equal(t, damaged, code != 0, errs)
+		assert.Equal(t, damaged, strings.Contains(out, "DAMAGED"), out)
 	}
 }

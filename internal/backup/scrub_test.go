@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,9 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/internal/test/released"
 )
 
 // scrubbed returns a runner over stores with a long binary log before the newest snapshot and a short one after it, and the
@@ -91,4 +94,16 @@ func TestADamagedSnapshotIsFollowedByAFullOne(t *testing.T) {
 	require.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+listed[len(listed)-1].ID)
 	assert.Nil(t, runner.parentIn(listed))
 	assert.NotEmpty(t, runner.Survey(t.Context()).Bases["near"].Damage)
+}
+
+func TestScrubFindsLostDeltaPieces(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, released.Third.Unpack(dir))
+	store, err := s3.Open(t.Context(), "file://"+filepath.Join(dir, "copies", "damaged"), s3.Options{})
+	require.NoError(t, err)
+	codec, err := snapshot.NewCodec()
+	require.NoError(t, err)
+	runner := &Runner{Logger: hclog.NewNullLogger(),
+		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Name: "near", Store: store}}}}
+	assert.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+released.DamagedSnapshots[1])
 }

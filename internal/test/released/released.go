@@ -23,10 +23,15 @@ type Release string
 const (
 	First  Release = "35fe73d"
 	Second Release = "868a758"
+	Third  Release = "fc4a60a"
 )
 
 // All lists the releases, the oldest first.
-var All = []Release{First, Second}
+var All = []Release{First, Second, Third}
+
+// DamagedSnapshots are those in Third's copies/damaged, of MySQL 8.4, that lack changed rows of shop.orders: the one that lost them,
+// and the next, which refers to it. A sound snapshot precedes them, and the binary log goes on from there.
+var DamagedSnapshots = []string{"20261226T144934Z-e1-95dec1", "20261226T144938Z-e1-331278"}
 
 //go:embed testdata
 var files embed.FS
@@ -35,10 +40,12 @@ var files embed.FS
 //   - watchers/: the data directories and configurations of three watchers (w1 led last), the signing key, and the
 //     object store with the published config. The configurations have /STORE for the store's directory;
 //   - follower/: the cache of a follower. It has /FOLLOW for its own directory;
-//   - copies/store/: two snapshots of the product shop, the second incremental, and the binary log;
+//   - copies/store/: two snapshots of the product shop, the second incremental, and the binary log. Third has two timelines
+//     and a physical base;
+//   - copies/encrypted/ with copies/age.key, and copies/damaged/ (Third only): further stores;
 //   - journal.json (First only): the state that the watchers had agreed on, as a Raft snapshot has it;
-//   - expect/ (Second only): the history, the inventory and the lasting part of the status, as the release printed them;
-//   - follower-shop/ (Second only): the cache of a follower with "products: [shop]".
+//   - expect/ (since Second): the history, the inventory and the lasting part of the status, as the release printed them;
+//   - follower-shop/ (since Second): the cache of a follower with "products: [shop]".
 func (r Release) Unpack(dir string) error {
 	packed, err := files.ReadFile(r.path("stored.tar.zst"))
 	if err != nil {
@@ -89,4 +96,24 @@ func Lines(name string) ([]string, error) {
 	}
 	slices.Sort(lines)
 	return slices.Compact(lines), nil
+}
+
+// Restore is a "backup restore --new" as the release made it, with MySQL 9.7.
+type Restore struct {
+	// Store is a directory in copies/, which Flags are relative to.
+	Store string
+	Flags []string
+	// Holds is the new server's number of tables and of rows, the sum of CHECKSUM TABLE modulo 2^32, and its GTIDs.
+	Holds string
+}
+
+// Restores returns those that every later release must repeat.
+func (r Release) Restores() (all []Restore, err error) {
+	text, err := files.ReadFile(r.path("restores.tsv"))
+	for line := range strings.Lines(string(text)) {
+		fields := strings.Split(strings.TrimSpace(line), "\t")
+		flags := slices.DeleteFunc(strings.Fields(fields[1]), func(flag string) bool { return flag == "-" })
+		all = append(all, Restore{Store: fields[0], Flags: flags, Holds: fields[2]})
+	}
+	return all, err
 }

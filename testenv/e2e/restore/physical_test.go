@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -89,12 +88,7 @@ func TestAPhysicalBase(t *testing.T) {
 	assert.Regexp(t, `unpack.* left`, restoreNew("new"), "progress without a terminal")
 	require.Equal(t, "physical", said.Method, said.Why)
 
-	socket := filepath.Join(dir, "s")
-	stop = start(t, chain.Install.Mysqld, "--defaults-file="+filepath.Join(dir, "new", "my.cnf"),
-		"--socket="+socket, "--skip-replica-start=OFF")
-	db := e2e.Must(sql.Open("mysql", "root@unix("+socket+")/"))
-	defer db.Close()
-	require.Eventually(t, func() bool { return db.PingContext(ctx) == nil }, time.Minute, 50*time.Millisecond)
+	db, stop := e2e.BootRestored(t, chain.Install.Mysqld, filepath.Join(dir, "new"), "--skip-replica-start=OFF")
 	var has string
 	require.NoError(t, db.QueryRowContext(ctx, `SELECT CONCAT_WS(' ', (SELECT COUNT(*) FROM shop.t), @@gtid_executed, @@super_read_only,
  (SELECT COUNT(*) FROM performance_schema.replication_connection_configuration), (SELECT COUNT(*) FROM mysql.user WHERE User LIKE '%restore'))`).

@@ -1,0 +1,106 @@
+package snapshot
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/test/objecttest"
+)
+
+// rottingStore returns other bytes than were written, of the objects whose names begin so.
+type rottingStore struct {
+	object.Store
+	name string
+}
+
+func (s rottingStore) GetRange(ctx context.Context, key string, offset, bytes int64) ([]byte, error) {
+	body, err := s.Store.GetRange(ctx, key, offset, bytes)
+	if err == nil && strings.HasPrefix(filepath.Base(key), s.name) {
+		body[len(body)-1] ^= 1
+	}
+	return body, err
+}
+
+func TestSnapshotIsNotListedUnlessItsObjectsReadBack(t *testing.T) {
+	for _, name := range []string{"p", "schema", "catalog"} {
+		r := request(t, &fakeSource{rows: 30_000, size: 100}, rottingStore{objecttest.NewMemory(), name})
+		_, err := Take(t.Context(), r)
+		require.ErrorIs(t, err, ErrDamaged, name)
+		listed, errs := List(t.Context(), r.Store, r.Codec, r.Product)
+		assert.Empty(t, listed, name)
+		assert.Empty(t, errs, name)
+	}
+}
+
+// withDeltas returns a request whose Parent has several pieces of a delta.
+func withDeltas(t *testing.T, codec *Codec) TakeRequest {
+	source := &fakeSource{rows: 100_000, size: 100}
+	r := request(t, source, objecttest.NewMemory())
+	r.Codec = codec
+	first, err := Take(t.Context(), r)
+	require.NoError(t, err)
+	var changed Changed
+	schema, err := source.Schema(t.Context())
+	require.NoError(t, err)
+	table := schema.Tables[1]
+	for i := 1; i <= source.rows; i += 4 {
+		row := source.row(table, i, nil)
+		require.NoError(t, changed.For(table.ID()).Note(&table, row, append(row[:len(row)-1:len(row)-1], 'x')))
+	}
+	r.Parent, r.Changes = &first, &fakeChanges{changed: changed}
+	second, err := Take(t.Context(), r)
+	require.NoError(t, err)
+	require.Len(t, catalogOf(t, r, second).Tables[1].Deltas, 3)
+	r.Parent, r.Changes = &second, &fakeChanges{}
+	return r
+}
+
+func TestSnapshotIsNotListedUnlessItsPiecesAddUp(t *testing.T) {
+	r := withDeltas(t, plainCodec(t))
+	catalog := catalogOf(t, r, *r.Parent)
+	require.NoError(t, readBack(t.Context(), r.Store, *r.Parent, catalog))
+	catalog.Tables[1].Deltas = catalog.Tables[1].Deltas[1:]
+	assert.ErrorIs(t, readBack(t.Context(), r.Store, *r.Parent, catalog), ErrDamaged)
+}
+
+func TestSnapshotBuildsOnlyOnSoundParent(t *testing.T) {
+	oldRecipient, oldIdentity := newKeys(t)
+	newRecipient, newIdentity := newKeys(t)
+	old, both := encryptedCodec(t, []string{oldRecipient}, oldIdentity), oldIdentity+"\n"+newIdentity
+	for fact, c := range map[string]struct {
+		first  *Codec
+		meddle func(*TakeRequest)
+		way    Way
+	}{
+		"it is sound":                {old, func(*TakeRequest) {}, BySame},
+		"its deltas are unchecked":   {old, func(r *TakeRequest) { r.Parent.Checked = false }, ByWhole},
+		"the key is another":         {old, func(r *TakeRequest) { r.Codec = encryptedCodec(t, []string{newRecipient}, both) }, ByWhole},
+		"it is not encrypted":        {plainCodec(t), func(r *TakeRequest) { r.Codec = old }, ByWhole},
+		"its recipients are unknown": {old, func(r *TakeRequest) { r.Parent.Recipients, r.Codec = nil, encryptedCodec(t, nil, both) }, ByWhole},
+		"an object is gone": {old, func(r *TakeRequest) {
+			require.NoError(t, r.Store.Delete(t.Context(), catalogOf(t, *r, *r.Parent).Tables[1].Chunks[0].Key))
+		}, ByWhole},
+		"it lost pieces": {old, func(r *TakeRequest) {
+			catalog := catalogOf(t, *r, *r.Parent)
+			catalog.Tables[1].Deltas[0] = catalog.Tables[1].Deltas[2]
+			r.Parent.Checked = false
+			r.Parent.Catalog = makeCopy{store: r.Store, codec: r.Codec}.put(t, r.Parent.Catalog.Key+"2", catalog)
+		}, ByWhole},
+	} {
+		t.Run(fact, func(t *testing.T) {
+			r := withDeltas(t, c.first)
+			c.meddle(&r)
+			m, err := Take(t.Context(), r)
+			require.NoError(t, err)
+			assert.Equal(t, string(c.way), m.Tables[1].Way)
+			_, err = Verify(t.Context(), r.Store, r.Codec, m, true)
+			assert.NoError(t, err)
+		})
+	}
+}

@@ -1,0 +1,109 @@
+package upgrade
+
+import (
+	"database/sql"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/test/released"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
+)
+
+func TestReleasedBackupsRestoreAsBefore(t *testing.T) {
+	e2e.SkipIfShort(t)
+	install, err := testenv.FindServer(t.Context(), nil)
+	require.NoError(t, err)
+	for _, release := range released.All {
+		for i, r := range e2e.Must(release.Restores()) {
+			t.Run(fmt.Sprint(release, "-", i), func(t *testing.T) {
+				if !install.AtLeast(9, 7) || slices.Contains(r.Flags, "physical") && install.AtLeast(9, 8) {
+					t.Skipf("the backup is of MySQL 9.7, and cannot be restored into %s", install.Version)
+				}
+				t.Parallel()
+				dir := unpacked(t, release)
+				code, _, errs := restoreNew(t, install, dir, r.Store, r.Flags...)
+				require.Zero(t, code, errs)
+				db, _ := e2e.BootRestored(t, install.Mysqld, filepath.Join(dir, "new"))
+				assert.Equal(t, r.Holds, holdings(t, db))
+			})
+		}
+	}
+}
+
+func TestRestoreGoesAroundSnapshotsThatLostDeltaPieces(t *testing.T) {
+	e2e.SkipIfShort(t)
+	install, err := testenv.FindServer(t.Context(), nil)
+	require.NoError(t, err)
+	if !install.AtLeast(8, 4) {
+		t.Skipf("the backup is of MySQL 8.4, and cannot be restored into %s", install.Version)
+	}
+	dir := unpacked(t, released.Third)
+	code, _, errs := restoreNew(t, install, dir, "damaged", "--snapshot", released.DamagedSnapshots[0])
+	assert.Equal(t, e2e.ExitFailed, code, errs)
+	assert.Contains(t, errs, "shop.orders")
+
+	code, out, errs := restoreNew(t, install, dir, "damaged")
+	require.Zero(t, code, errs)
+	assert.Contains(t, out+errs, released.DamagedSnapshots[1])
+	db, stop := e2e.BootRestored(t, install.Mysqld, filepath.Join(dir, "new"))
+	var paid, customers int
+	require.NoError(t, db.QueryRowContext(t.Context(), "SELECT SUM(paid), (SELECT COUNT(*) FROM shop.customers) FROM shop.orders").
+		Scan(&paid, &customers))
+	assert.Equal(t, []int{2858, 2}, []int{paid, customers})
+	stop()
+
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, "new")))
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, "damaged", "copies", "shop", "binlog")))
+	code, _, errs = restoreNew(t, install, dir, "damaged")
+	assert.NotZero(t, code, "without the binary log there is no way around: %s", errs)
+}
+
+// unpacked returns a directory with the stores of a release.
+func unpacked(t *testing.T, release released.Release) string {
+	dir, err := os.MkdirTemp("", "released") // short, for a socket's path
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, os.RemoveAll(dir)) })
+	require.NoError(t, release.Unpack(dir))
+	return filepath.Join(dir, "copies")
+}
+
+func restoreNew(t *testing.T, install testenv.Install, dir, store string, flags ...string) (code int, out, errs string) {
+	if at := slices.Index(flags, "--identity"); at >= 0 {
+		flags[at+1] = filepath.Join(dir, flags[at+1])
+	}
+	return e2e.Run(t, append([]string{"backup", "restore", "shop", "--new", filepath.Join(dir, "new"), "--mysqld", install.Mysqld,
+		"--store", "file://" + filepath.Join(dir, store)}, flags...)...)
+}
+
+// holdings describes a server as released.Restore.Holds does.
+func holdings(t *testing.T, db *sql.DB) string {
+	ctx := t.Context()
+	found, err := db.QueryContext(ctx, "SELECT table_schema, table_name FROM information_schema.tables WHERE table_type = 'BASE TABLE' "+
+		"AND table_schema NOT IN ('mysql', 'sys', 'performance_schema')")
+	require.NoError(t, err)
+	defer found.Close()
+	var tables, rows int64
+	var sum uint32
+	for ; found.Next(); tables++ {
+		var database, name string
+		var count, checksum int64
+		require.NoError(t, found.Scan(&database, &name))
+		table := sqltext.Identifier(database, name)
+		require.NoError(t, db.QueryRowContext(ctx, "SELECT COUNT(*) FROM "+table).Scan(&count))
+		require.NoError(t, db.QueryRowContext(ctx, "CHECKSUM TABLE "+table).Scan(&name, &checksum))
+		rows, sum = rows+count, sum+uint32(checksum)
+	}
+	require.NoError(t, found.Err())
+	var gtids string
+	require.NoError(t, db.QueryRowContext(ctx, "SELECT @@gtid_executed").Scan(&gtids))
+	return fmt.Sprintf("%d tables, %d rows, sum %d, GTIDs %s", tables, rows, sum, strings.ReplaceAll(gtids, "\n", ""))
+}
