@@ -29,9 +29,13 @@ products:
     probeEvery: 500ms
     writeProbe: 1s
     hangAfter: 10s
+    killAfter: 5s
+    maxApplyLag: 1s
+    syncRelayLog: true
+    verifyEvery: 168h
     servers:
       - {name: db1, host: 10.0.0.1, port: 3306, zone: a, seat: master}
-      - {name: db2, host: 10.0.0.2, seat: candidate}
+      - {name: db2, host: 10.0.0.2, seat: candidate, promote: prefer}
   wiki:
     aloneAfter: 30s
     maxLoss: 10s

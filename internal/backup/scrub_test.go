@@ -2,6 +2,8 @@ package backup
 
 import (
 	"context"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -13,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
@@ -99,8 +100,17 @@ func TestADamagedSnapshotIsFollowedByAFullOne(t *testing.T) {
 func TestScrubFindsLostDeltaPieces(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, released.Third.Unpack(dir))
-	store, err := s3.Open(t.Context(), "file://"+filepath.Join(dir, "copies", "damaged"), s3.Options{})
-	require.NoError(t, err)
+	store, files := objecttest.NewMemory(), os.DirFS(filepath.Join(dir, "copies", "damaged"))
+	require.NoError(t, fs.WalkDir(files, ".", func(key string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		body, err := fs.ReadFile(files, key)
+		if err == nil {
+			_, err = store.Put(t.Context(), key, body, object.Always)
+		}
+		return err
+	}))
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	runner := &Runner{Logger: hclog.NewNullLogger(),

@@ -103,7 +103,8 @@ type Restore struct {
 	// Store is a directory in copies/, which Flags are relative to.
 	Store string
 	Flags []string
-	// Holds is the new server's number of tables and of rows, the sum of CHECKSUM TABLE modulo 2^32, and its GTIDs.
+	// Holds is the new server's number of tables and of rows, a sum, and its GTIDs. The sum is cksum(1) of what CHECKSUM TABLE
+	// prints for the tables without JSON columns: with those its result varies.
 	Holds string
 }
 

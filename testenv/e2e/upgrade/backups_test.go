@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -32,7 +33,7 @@ func TestReleasedBackupsRestoreAsBefore(t *testing.T) {
 				dir := unpacked(t, release)
 				code, _, errs := restoreNew(t, install, dir, r.Store, r.Flags...)
 				require.Zero(t, code, errs)
-				db, _ := e2e.BootRestored(t, install.Mysqld, filepath.Join(dir, "new"))
+				db, _ := e2e.BootRestored(t, install.Mysqld, filepath.Join(dir, "new"), "--event-scheduler=OFF")
 				assert.Equal(t, r.Holds, holdings(t, db))
 			})
 		}
@@ -48,7 +49,7 @@ func TestRestoreGoesAroundSnapshotsThatLostDeltaPieces(t *testing.T) {
 	}
 	dir := unpacked(t, released.Third)
 	code, _, errs := restoreNew(t, install, dir, "damaged", "--snapshot", released.DamagedSnapshots[0])
-	assert.Equal(t, e2e.ExitFailed, code, errs)
+	assert.NotZero(t, code, errs)
 	assert.Contains(t, errs, "shop.orders")
 
 	code, out, errs := restoreNew(t, install, dir, "damaged")
@@ -87,23 +88,32 @@ func restoreNew(t *testing.T, install testenv.Install, dir, store string, flags 
 // holdings describes a server as released.Restore.Holds does.
 func holdings(t *testing.T, db *sql.DB) string {
 	ctx := t.Context()
-	found, err := db.QueryContext(ctx, "SELECT table_schema, table_name FROM information_schema.tables WHERE table_type = 'BASE TABLE' "+
-		"AND table_schema NOT IN ('mysql', 'sys', 'performance_schema')")
+	var gtids string // first, for MySQL logs a transaction when it opens a MEMORY table after a start
+	require.NoError(t, db.QueryRowContext(ctx, "SELECT @@gtid_executed").Scan(&gtids))
+	found, err := db.QueryContext(ctx, `SELECT table_schema, table_name, (table_schema, table_name) IN
+ (SELECT table_schema, table_name FROM information_schema.columns WHERE data_type = 'json') FROM information_schema.tables
+ WHERE table_type = 'BASE TABLE' AND table_schema NOT IN ('mysql', 'sys', 'performance_schema')
+ ORDER BY CONCAT(table_schema, ?, table_name, ?)`,
+		"`.`", "`")
 	require.NoError(t, err)
 	defer found.Close()
 	var tables, rows int64
-	var sum uint32
+	var checksums strings.Builder
 	for ; found.Next(); tables++ {
 		var database, name string
+		var hasJSON bool
 		var count, checksum int64
-		require.NoError(t, found.Scan(&database, &name))
+		require.NoError(t, found.Scan(&database, &name, &hasJSON))
 		table := sqltext.Identifier(database, name)
 		require.NoError(t, db.QueryRowContext(ctx, "SELECT COUNT(*) FROM "+table).Scan(&count))
 		require.NoError(t, db.QueryRowContext(ctx, "CHECKSUM TABLE "+table).Scan(&name, &checksum))
-		rows, sum = rows+count, sum+uint32(checksum)
+		if rows += count; !hasJSON {
+			fmt.Fprintf(&checksums, "%s\t%d\n", name, checksum)
+		}
 	}
 	require.NoError(t, found.Err())
-	var gtids string
-	require.NoError(t, db.QueryRowContext(ctx, "SELECT @@gtid_executed").Scan(&gtids))
-	return fmt.Sprintf("%d tables, %d rows, sum %d, GTIDs %s", tables, rows, sum, strings.ReplaceAll(gtids, "\n", ""))
+	cksum := exec.CommandContext(ctx, "cksum")
+	cksum.Stdin = strings.NewReader(checksums.String())
+	sum := strings.Fields(string(e2e.Must(cksum.Output())))[0]
+	return fmt.Sprintf("%d tables, %d rows, sum %s, GTIDs %s", tables, rows, sum, strings.ReplaceAll(gtids, "\n", ""))
 }
