@@ -105,8 +105,9 @@ func holdings(t *testing.T, db *sql.DB) string {
 		var count, checksum int64
 		require.NoError(t, found.Scan(&database, &name, &hasJSON))
 		table := sqltext.Identifier(database, name)
-		require.NoError(t, db.QueryRowContext(ctx, "SELECT COUNT(*) FROM "+table).Scan(&count))
+		// In this order, as it was recorded: the checksum of an ARCHIVE table is 0 until the table has been read.
 		require.NoError(t, db.QueryRowContext(ctx, "CHECKSUM TABLE "+table).Scan(&name, &checksum))
+		require.NoError(t, db.QueryRowContext(ctx, "SELECT COUNT(*) FROM "+table).Scan(&count))
 		if rows += count; !hasJSON {
 			fmt.Fprintf(&checksums, "%s\t%d\n", name, checksum)
 		}
