@@ -136,16 +136,25 @@ func (c *cli) exportBackup(ctx context.Context, product string, e exportFlags) e
 	progress := func(bytes int64) { line.show("exporting: " + progressText(bytes, 0, time.Since(began))) }
 	done.Exported, err = dump.Export{Dir: e.dir, Progress: progress}.Write(ctx, choice, contents)
 	line.end()
+	if err != nil && ctx.Err() == nil {
+		if failed := failedCheck(err, product, choice, e.point); failed != nil {
+			return failed
+		}
+	}
+	var differs error
+	if (restore.Report{Notes: done.Notes}).Differs() {
+		differs = exitf(exitFailed, "the files are written, but they differ from the backup").withHint("the notes say what differs")
+	}
 	switch {
 	case errors.Is(err, dump.ErrNotEmpty):
 		return exitf(exitRefused, "%s", err).withHint("name another directory with --to")
 	case err != nil:
 		return exitf(exitFailed, "%s", explainError(ctx, err).message).withHint("nothing was exported: the unfinished files are removed")
 	case e.point.output != asTable:
-		return c.encode(e.point.output, done)
+		return errors.Join(c.encode(e.point.output, done), differs)
 	}
 	c.printExported(done, e.partial())
-	return nil
+	return differs
 }
 
 func (c *cli) printExported(done exportOutput, partial bool) {

@@ -81,7 +81,11 @@ func (e Export) Write(ctx context.Context, choice restore.Choice, contents resto
 			return done, err
 		}
 	}
-	done.Notes = slices.Concat(contents.Notes(), script.Notes())
+	differences, err := contents.Compare(ctx, changes.Defines)
+	if err != nil {
+		return done, err
+	}
+	done.Notes = slices.Concat(contents.Notes(), script.Notes(), differences)
 	if err := file(beginFile, script.WriteBegin); err != nil {
 		return done, err
 	}
@@ -133,7 +137,7 @@ func writeLog(ctx context.Context, choice restore.Choice, dir *exportDir) error 
 		number++
 		return dir.next(fmt.Sprintf("%s%06d", logFiles, number))
 	}}
-	if err := choice.History.Play(ctx, choice.Manifest.GTIDs, files.Event); err != nil {
+	if err := choice.PlayLog(ctx, files.Event); err != nil {
 		return err
 	}
 	return files.Flush()

@@ -9,7 +9,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/changes"
-	source "github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -143,11 +142,6 @@ func (w workshop) Start(ctx context.Context, settings map[string]string) (restor
 type temporaryServer struct {
 	restore.Server
 	process *scratch.Server
-}
-
-// Read implements restore.TemporaryServer.
-func (s temporaryServer) Read(ctx context.Context, workers int) (snapshot.Point, error) {
-	return source.New(s.process.Config()).Open(ctx, workers)
 }
 
 // Close implements restore.TemporaryServer.

@@ -239,7 +239,8 @@ func (s *Server) resume(ctx context.Context, cn *sql.Conn) (restore.Checkpoint, 
 		return nil, err
 	}
 	for _, t := range s.job.Schema.Tables {
-		if d := done[t.ID()]; d != nil && !transactional(t) && !d.Indexed {
+		emptied := strings.EqualFold(t.Engine, "MEMORY") && !s.sealed // by a restart
+		if d := done[t.ID()]; d != nil && !transactional(t) && (!d.Indexed || emptied) {
 			delete(done, t.ID())
 			if err := exec(ctx, cn, forgetTableSQL, t.Database, t.Name); err != nil {
 				return nil, err

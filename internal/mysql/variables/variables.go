@@ -86,12 +86,12 @@ var All = []Variable{
 	{Name: "explicit_defaults_for_timestamp", When: Session, Value: "ON", Keep: InFile | Persisted},
 	{Name: "sql_generate_invisible_primary_key", When: Session, Value: "OFF", Keep: InFile},
 	{Name: "default_table_encryption", When: Session, Value: "OFF"}, // not kept: a new server has no keyring
-	{Name: "default_storage_engine", When: Replay, Value: AsAtSource, Keep: InFile},
+	{Name: "default_storage_engine", When: Replay, Value: AsAtSource, Keep: InFile | Persisted},
 	{Name: "innodb_default_row_format", When: Load | Replay, Value: AsAtSource, Keep: InFile},
 	// Without it, a table that is altered is given to the system's tablespace by name.
 	{Name: "innodb_file_per_table", When: Load | Replay, Value: "ON"},
 	{Name: "myisam_data_pointer_size", When: Load | Replay, Value: AsAtSource},
-	{Name: "group_concat_max_len", When: Replay, Value: AsAtSource, Keep: InFile}, // decides the types of a view's columns
+	{Name: "group_concat_max_len", When: Replay, Value: AsAtSource, Keep: InFile | Persisted}, // decides the types of a view's columns
 	{Name: "innodb_page_size", Keep: InFile, Effect: "other rows and keys are too long", Concerns: "ENGINE=InnoDB"},
 	{Name: "innodb_native_foreign_keys", Keep: InFile, Effect: "cascades are logged in another way", Concerns: " FOREIGN KEY "},
 	{Name: "enable_cascade_triggers", Keep: Persisted},
@@ -99,13 +99,24 @@ var All = []Variable{
 	// These change what generated columns, functional keys and checks compute.
 	{Name: "time_zone", When: Replay, Value: AsAtSource, Keep: Persisted}, // a load sets it for each table that computes
 	{Name: "system_time_zone"},
-	{Name: "lc_time_names", When: Session | Replay, Value: AsAtSource, Default: "en_US", Keep: InFile},
-	{Name: "default_week_format", When: Session | Replay, Value: AsAtSource, Default: "0", Keep: InFile},
-	{Name: "div_precision_increment", When: Session | Replay, Value: AsAtSource, Default: "4", Keep: InFile},
+	{Name: "lc_time_names", When: Session | Replay, Value: AsAtSource, Default: "en_US", Keep: InFile | Persisted},
+	{Name: "default_week_format", When: Session | Replay, Value: AsAtSource, Default: "0", Keep: InFile | Persisted},
+	{Name: "div_precision_increment", When: Session | Replay, Value: AsAtSource, Default: "4", Keep: InFile | Persisted},
 	{Name: "block_encryption_mode", When: Session | Replay, Value: AsAtSource, Keep: Persisted},
 	{Name: "max_points_in_geometry", When: Session | Replay, Value: AsAtSource},
 	{Name: "regexp_time_limit", When: Load | Replay, Value: AsAtSource, Keep: InFile},
 	{Name: "regexp_stack_limit", When: Load | Replay, Value: AsAtSource, Keep: InFile},
+
+	// These change only what the application's statements return or store.
+	{Name: "transaction_isolation", Keep: Persisted},
+	{Name: "auto_increment_increment", Keep: Persisted},
+	{Name: "auto_increment_offset", Keep: Persisted},
+	{Name: "sql_auto_is_null", Keep: Persisted},
+	{Name: "max_sort_length", Keep: Persisted},
+	{Name: "cte_max_recursion_depth", Keep: Persisted},
+	{Name: "max_sp_recursion_depth", Keep: Persisted},
+	{Name: "windowing_use_high_precision", Keep: Persisted},
+	{Name: "ft_boolean_syntax", Keep: Persisted},
 
 	// These change which words a full-text key holds.
 	{Name: "innodb_ft_enable_stopword", When: Session | Replay, Value: AsAtSource, Keep: Persisted},
@@ -127,6 +138,10 @@ var All = []Variable{
 	{Name: "default_authentication_plugin", Keep: InFile},
 	{Name: NativePassword, Keep: InFile},
 	{Name: "skip_name_resolve", Keep: InFile}, // with it, accounts that were made for host names cannot log in
+	{Name: "check_proxy_users", Keep: Persisted},
+	{Name: "mysql_native_password_proxy_users", Keep: Persisted},
+	{Name: "sha256_password_proxy_users", Keep: Persisted},
+	{Name: "disconnect_on_expired_password", Keep: InFile},
 	{Name: "default_password_lifetime", Keep: Persisted},
 	{Name: "password_history", When: Load | Replay, Value: "0", Keep: InFile},
 	{Name: "password_reuse_interval", When: Load | Replay, Value: "0", Keep: InFile},
