@@ -137,7 +137,7 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 		if err != nil {
 			return err
 		}
-		l.tell(p.Notes...)
+		l.tell(slices.Concat(job.Notes, p.Notes)...)
 		l.work = p.work
 		for i, d := range job.Schema.Databases {
 			if err := exec(ctx, cn, s.plain(databaseAs(d, workDatabase(i+1)))); err != nil {

@@ -143,17 +143,17 @@ func keyTypeOf(d definition, column string) (t keyType, there bool) {
 func (p *planner) noteRelatives() {
 	graph := cascade.GraphOf(slices.Concat(p.job.Schema.Tables, p.job.Others))
 	graph.Add(p.live.references...)
-	for _, id := range sortedIDs(p.restored) {
-		reached := map[snapshot.TableID]bool{}
+	causes, reached := map[snapshot.TableID]bool{}, map[snapshot.TableID]bool{}
+	for id := range p.restored {
 		for _, c := range slices.Concat(graph.Follow(cascade.Change{Table: id, Deletes: true}), graph.Follow(cascade.Change{Table: id})) {
 			if !hasKey(p.restored, c.Table) && hasKey(p.live.isView, c.Table) && !hasKey(p.keptAs, c.Table) {
-				reached[c.Table] = true
+				causes[id], reached[c.Table] = true, true
 			}
 		}
-		if len(reached) > 0 {
-			p.note(fmt.Sprintf("rows that a DELETE or UPDATE in %s removed or changed by a foreign key's cascade do not come back in %s: "+
-				"restore these tables too if you need those rows", id, listed(sortedIDs(reached))), "")
-		}
+	}
+	if len(reached) > 0 {
+		p.note(fmt.Sprintf("rows that a foreign key's cascade from %s has deleted or changed do not come back in %s: "+
+			"restore these tables too if you need those rows", listed(sortedIDs(causes)), listed(sortedIDs(reached))), "")
 	}
 	staying := map[snapshot.TableID]bool{}
 	for _, k := range p.keys {

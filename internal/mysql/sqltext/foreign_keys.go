@@ -54,6 +54,9 @@ type cursor []Token
 
 // foreignKey reads what follows FOREIGN KEY, up to the end of the table's item.
 func (c *cursor) foreignKey() (key ForeignKey, ok bool) {
+	if !Begins(*c, "(") {
+		c.name() // a person may name its index here
+	}
 	if key.Columns = c.names(); key.Columns == nil || !c.accept("REFERENCES") {
 		return key, false
 	}
@@ -63,11 +66,12 @@ func (c *cursor) foreignKey() (key ForeignKey, ok bool) {
 	if key.ParentColumns = c.names(); c.accept("MATCH") {
 		c.name()
 	}
-	if c.accept("ON DELETE") {
-		key.OnDelete = c.action()
-	}
-	if c.accept("ON UPDATE") {
-		key.OnUpdate = c.action()
+	for range 2 { // a person may write them in either order
+		if c.accept("ON DELETE") {
+			key.OnDelete = c.action()
+		} else if c.accept("ON UPDATE") {
+			key.OnUpdate = c.action()
+		}
 	}
 	return key, len(key.ParentColumns) == len(key.Columns) && (c.accept(",") || c.accept(")"))
 }

@@ -75,6 +75,7 @@ func (c Choice) RestorePart(ctx context.Context, part Selection, target Target, 
 	}
 	reduce := func(job *Job) error {
 		o.Without.reduce(job)
+		job.Notes = result.Report.Notes
 		return part.reduce(job)
 	}
 	if c.History == nil || c.History.GTIDs.Empty() {
@@ -155,6 +156,7 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 		job.Schema.Tables = slices.DeleteFunc(now.Tables, func(t snapshot.Table) bool { return !part.Has(t.ID()) })
 	}
 	result.Report.Notes = slices.DeleteFunc(result.Report.Notes, func(n snapshot.Note) bool { return n.Of != newerNote && !concerns(n, part) })
+	job.Notes = result.Report.Notes
 	return result, copyPart(ctx, job, point, target, o, &result.Report)
 }
 

@@ -47,6 +47,8 @@ type Job struct {
 	Others []snapshot.Table
 	// Grants are the GRANT statements of the accounts that a Single job leaves out.
 	Grants []string
+	// Notes are what is known of a Single job before the target gets it. The target tells them before it changes anything.
+	Notes []snapshot.Note
 	// WithoutAccounts means that the accounts are left out, so that the server's own are not worth a note.
 	WithoutAccounts bool
 	// At is the time of the snapshot. Objects are created with the session's clock set to it.

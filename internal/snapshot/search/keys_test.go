@@ -61,7 +61,7 @@ func TestKeysFollowTheStatementsOfTheLog(t *testing.T) {
 	assert.Equal(t, []snapshot.TableID{itemsID}, after(Change{Kind: Drop, Database: "b", Destroys: true}))
 	assert.Empty(t, after(Change{Kind: Alter, Database: "a", Table: "items", Statement: "ALTER TABLE items DROP FOREIGN KEY k"}))
 	assert.Equal(t, []snapshot.TableID{itemsID}, after(Change{Kind: Alter, Database: "a", Table: "items",
-		Statement: "alter table items add foreign key (o) references orders (id) on delete cascade"}))
+		Statement: "alter table items add foreign key by_o (o) references orders (id) on update cascade on delete cascade"}))
 	assert.Empty(t, after(Change{Kind: Drop, Database: "a", Table: "items", Destroys: true}))
 }
 
