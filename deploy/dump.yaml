@@ -1,5 +1,7 @@
 # /etc/failoverd/dump.yaml of the machine beside the dump slave of shop. Relative
 # paths are relative to this file. Check it with: failoverd backup run --check
+# The stores remember retention, recipients, object lock and each other. What is left out here continues, and a
+# weaker value needs "failoverd backup run --weaken PART" once.
 product: shop
 server: {name: shop-4, addr: "127.0.0.1:3306"}   # the name is the inventory's
 
@@ -31,7 +33,7 @@ stores:
     url: file:///var/lib/failoverd-dump/copies
 
 # The backups hold everything, password hashes included. age-keygen makes a pair; keep
-# the identity in a safe as well, for without it no backup can be read.
+# the identity in a safe as well, for without it no backup can be read. The identity alone is enough here.
 # encryption:
 #   recipients: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]
 #   identity: identity.txt
@@ -39,7 +41,7 @@ stores:
 every: 15m              # on the wall clock, a little later for some products than for others
 workers: 2              # sessions that read side by side
 bytesPerSecond: 0       # what is read of the server; 0 is no bound
-retention: {all: 24h, hourly: 168h, daily: 720h}
+retention: {all: 24h, hourly: 168h, daily: 720h}   # m means minutes: six months are 4320h
 ship: {every: 5s, bytes: 16777216}   # what is lost when everything is
 
 # A large server is restored faster from a physical base. While one is taken, dir holds a copy of all its files.
