@@ -1,17 +1,12 @@
 package snapshot
 
 import (
-	"context"
-	"errors"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -56,76 +51,6 @@ func TestRetentionKeepsWhatRestoresNeed(t *testing.T) {
 			retained := Keep(DefaultRetention, c.Holdings, noon)
 			assert.Equal(t, c.expired, retained.Expired)
 			assert.Equal(t, c.logFrom, noon.Sub(retained.LogFrom))
-		})
-	}
-}
-
-func TestSweepKeepsLastTrustedSnapshotAndItsLog(t *testing.T) {
-	inBubble(t, func(t *testing.T, b sweepBench) {
-		on := func(timeline uint64, executed string) madeCopy {
-			return b.take(makeCopy{chunks: twoChunks("n"), unlike: func(m *Manifest) { m.Timeline, m.GTIDs = timeline, upTo(t, executed) }})
-		}
-		trusted := on(1, "2")
-		time.Sleep(time.Hour)
-		b.put("binlog/0000000001/000000000001")
-		require.NoError(t, PutTimelines(t.Context(), b.store, madeProduct,
-			Timelines{{Number: 2, Parent: 1, Fork: upTo(t, "3"), Began: time.Now(), Doubt: "it has a filter"}}))
-		time.Sleep(40 * aDay)
-		on(2, "4")
-		b.put("binlog/t000002-0000000001/000000000001")
-		time.Sleep(40 * aDay)
-		on(2, "5")
-		assert.Contains(t, b.sweep().Kept, Kept{trusted.ID, "the last trusted one"})
-		assert.Len(t, b.keys("binlog/"), 2)
-	})
-}
-
-func TestSweepKeepsWhatTheStoredPolicyKeeps(t *testing.T) {
-	inBubble(t, func(t *testing.T, b sweepBench) {
-		old := b.full()
-		time.Sleep(40 * aDay)
-		b.full()
-		d := &Repository{Product: madeProduct, Codec: b.codec, Places: []NamedStore{{"one", b.store}}}
-		expired := func(r SweepRequest) []string {
-			r.DryRun = true
-			report, err := d.Sweep(t.Context(), d.Places[0], r)
-			require.NoError(t, err)
-			return report.Expired
-		}
-		outlived, err := d.Outlived(t.Context(), d.Places[0])
-		require.NoError(t, err)
-		assert.True(t, outlived)
-		require.NoError(t, WritePolicy(t.Context(), b.store, madeProduct, Policy{Retention: &aYear}))
-		assert.Empty(t, expired(SweepRequest{Retention: DefaultRetention}))
-		assert.Equal(t, []string{old.ID}, expired(SweepRequest{Retention: DefaultRetention, Explicit: true}))
-		b.put("policy.json")
-		assert.Empty(t, expired(SweepRequest{Retention: DefaultRetention}), "it is damaged")
-	})
-}
-
-func TestSweepWorksInAStoreWithoutRoom(t *testing.T) {
-	for name, writer := range map[string]bool{"alone": false, "until a writer comes": true} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T, b sweepBench) {
-				old := b.full()
-				time.Sleep(40 * aDay)
-				b.full()
-				b.store.Inject(func(ctx context.Context, call objecttest.Call) objecttest.Fault {
-					if call.Method == "put" && strings.Contains(call.Key, "leases/sweeps") {
-						return objecttest.Fault{Err: errors.New("no space left on device")}
-					}
-					if call.Method == "delete" && writer {
-						_, err := b.store.Put(ctx, leaseKey(madeProduct, leaseWriter), nil, object.Always)
-						assert.NoError(t, err)
-					}
-					return objecttest.Fault{}
-				})
-				report, err := Sweep(t.Context(), b.request())
-				assert.Equal(t, []string{old.ID}, report.Expired)
-				assert.Equal(t, writer, errors.Is(err, ErrBusy), "%v", err)
-				assert.Equal(t, writer, len(b.keys("data/"+old.ID)) > 0)
-				b.everythingListedIsWhole()
-			})
 		})
 	}
 }

@@ -100,7 +100,7 @@ func (p *policyStores) decide(ctx context.Context, weaken []snapshot.PolicyPart)
 	return next
 }
 
-// find asks the stores side by side. One that hangs is given up soon, if the policy is known without it.
+// find asks the stores side by side. Before the first backup, one that hangs is given up soon if the policy is known without it.
 func (p *policyStores) find(ctx context.Context, stores []snapshot.PolicyStore) map[string]snapshot.FoundPolicy {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -119,13 +119,15 @@ func (p *policyStores) find(ctx context.Context, stores []snapshot.PolicyStore) 
 	}
 	patience := time.NewTimer(2 * storeTimeout)
 	defer patience.Stop()
-	if snapshot.MergePolicies(p.found, p.followed) != nil {
+	hurry := p.followed == nil
+	if hurry && snapshot.MergePolicies(p.found, nil) != nil {
 		patience.Reset(storeTimeout / 3)
 	}
 	for range stores {
 		select {
 		case a := <-answers:
-			if found[a.url] = a.FoundPolicy; a.Policy != nil || a.Newest != "" || a.Err == nil && a.url == stores[0].URL {
+			found[a.url] = a.FoundPolicy
+			if hurry && (a.Policy != nil || a.Newest != "" || a.Err == nil && a.url == stores[0].URL) {
 				patience.Reset(policyPatience)
 			}
 		case <-patience.C:
@@ -158,6 +160,9 @@ func (p *policyStores) findOutlived(ctx context.Context) {
 
 // write brings the policy to each store that answered and has another copy. It returns how many stores have it now.
 func (p *policyStores) write(ctx context.Context, policy snapshot.Policy) (have int, failed error) {
+	if _, err := newCodec(policy.Recipients, p.cfg.Encryption.Identity); err != nil {
+		return 0, err // a mistyped recipient must not replace the stored ones
+	}
 	ctx, cancel := context.WithTimeout(ctx, policyWriteTimeout)
 	defer cancel()
 	errs := make([]error, len(policy.Stores))

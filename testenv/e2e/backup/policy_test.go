@@ -38,8 +38,8 @@ func TestPolicyOutlivesTheDumpHost(t *testing.T) {
 	write("password", "copier")
 	write("identity.txt", e2e.Must(age.GenerateX25519Identity()).String()+"\n")
 	host := func(name, stores, lines string) string {
-		return write(name+".yaml", fmt.Sprintf("product: shop\nserver: {name: master, addr: %q}\nmysql: {user: copier, password: {file: password}}\n"+
-			"stores: [%s]\n%s\n", server.Addr(), strings.ReplaceAll(stores, "DIR", dir), lines))
+		return write(name+".yaml", fmt.Sprintf("product: shop\nserver: {name: master, addr: %q}\n"+
+			"mysql: {user: copier, password: {file: password}}\nstores: [%s]\n%s\n", server.Addr(), strings.ReplaceAll(stores, "DIR", dir), lines))
 	}
 	run := func(want int, args ...string) string {
 		t.Helper()
