@@ -26,8 +26,10 @@ func (c *cli) snapshotLsCommand() *cobra.Command {
 the list if and only if all of it was stored. It asks the stores, not the watchers.
 
 READ is what was read from the server for it, STORED what was added to the store. A
-diverged one holds transactions that no surviving server has. If there is more than one
-timeline, each has a list of its own, under its parent and its fork.`,
+diverged one holds transactions that the master does not have; a damaged one cannot be
+restored. If there is more than one timeline, each has a list of its own, under its parent
+and its fork. The last line says whether the backups are encrypted, and which moments a
+restore can reach.`,
 		Example: `  failoverd backup ls shop
   failoverd backup ls shop --store s3://example-backups/shop?region=eu-central-1`,
 		Args: cobra.ExactArgs(1),
@@ -44,11 +46,12 @@ timeline, each has a list of its own, under its parent and its fork.`,
 					fmt.Fprintf(c.err, "failoverd: %v\n", err)
 				}
 			}()
+			holdings := backup.ReadHoldings(ctx, repository, held, errs)
 			if output != asTable {
 				list := []listed{}
 				for _, h := range held {
 					list = append(list, listed{backup.Summarize(h.Manifest, c.now()), h.GTIDs.String(), h.Server, h.Places, h.Timeline,
-						h.Physical})
+						h.Physical, h.Encrypted, h.Damage, holdings.Reach(h.Manifest)})
 				}
 				return c.encode(output, list)
 			}
@@ -61,6 +64,14 @@ timeline, each has a list of its own, under its parent and its fork.`,
 				timelines = snapshot.Timelines{{Number: snapshot.FirstTimeline}} // errs has the reason
 			}
 			c.printTimelines(timelines, held)
+			c.println()
+			for _, h := range held {
+				if h.Damage != "" {
+					c.say(c.paint(console.Bad, "damaged")+": ", h.ID+": "+h.Damage)
+				}
+			}
+			restorable := holdings.Restorable()
+			c.say("backups: ", restorableText(&restorable))
 			return nil
 		}),
 	}
@@ -72,11 +83,15 @@ timeline, each has a list of its own, under its parent and its fork.`,
 // listed is a snapshot as ls shows it to programs.
 type listed struct {
 	wire.Copy
-	GTIDs    string   `json:"gtids"`
-	Server   string   `json:"server"`
-	Stores   []string `json:"stores"`
-	Timeline uint64   `json:"timeline"`
-	Physical bool     `json:"physical,omitempty"`
+	GTIDs     string   `json:"gtids"`
+	Server    string   `json:"server"`
+	Stores    []string `json:"stores"`
+	Timeline  uint64   `json:"timeline"`
+	Physical  bool     `json:"physical,omitempty"`
+	Encrypted bool     `json:"encrypted"`
+	Damage    string   `json:"damage,omitempty"`
+	// RestorableUntil is absent for a snapshot that no restore of the current history begins with, and if that is not known.
+	RestorableUntil time.Time `json:"restorableUntil,omitzero"`
 }
 
 // printTimelines lists the snapshots of each timeline, the current one last.
@@ -122,6 +137,8 @@ func (c *cli) printHeld(held []snapshot.StoredSnapshot) {
 	for _, h := range held {
 		age, kind := console.Age(c.now().Sub(h.Point).Milliseconds()), plain("part")
 		switch {
+		case h.Damage != "":
+			kind = cell{"damaged", console.Bad}
 		case !h.Diverged.Empty():
 			kind = cell{"diverged", console.Bad}
 		case h.Physical:
@@ -149,16 +166,25 @@ func (c *cli) snapshotShowCommand() *cobra.Command {
 			if err != nil {
 				return c.notFound(err, args[0])
 			}
+			held, errs := repository.List(ctx)
+			until := backup.ReadHoldings(ctx, repository, held, errs).Reach(m)
 			if output != asTable {
-				return c.encode(output, m)
+				return c.encode(output, shownSnapshot{m, m.Encrypted, until})
 			}
-			c.printManifest(place, m)
+			c.printManifest(place, m, until)
 			return nil
 		}),
 	}
 	formatFlag(cmd, &output)
 	from.flags(cmd)
 	return cmd
+}
+
+// shownSnapshot is a snapshot as show shows it to programs. The other members are as in listed.
+type shownSnapshot struct {
+	snapshot.Manifest
+	Encrypted       bool      `json:"encrypted"`
+	RestorableUntil time.Time `json:"restorableUntil,omitzero"`
 }
 
 // notFound adds to an error how to see what there is.
@@ -169,7 +195,7 @@ func (c *cli) notFound(err error, product string) error {
 	return err
 }
 
-func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest) {
+func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest, until time.Time) {
 	kind := "full"
 	if !m.Full {
 		kind = "part, on " + m.Parent
@@ -178,6 +204,16 @@ func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest) {
 	if m.Physical {
 		kind, holds = kindText(m), holdsText(m)+", "+console.Size(m.Totals.Bytes)
 	}
+	encrypted, reaches := "no", "a restore of the current history does not begin with it"
+	if m.Encrypted {
+		encrypted = "yes"
+	}
+	switch {
+	case until.After(m.Point):
+		reaches = "any moment until " + at(until)
+	case !until.IsZero():
+		reaches = "only its own moment, as far as the stores tell"
+	}
 	t := table{}
 	for _, row := range [][2]string{
 		{"snapshot", m.ID + " (" + kind + ")"}, {"in store", place.Name},
@@ -185,14 +221,18 @@ func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest) {
 		{"server", fmt.Sprintf("%s (%s), MySQL %s, timeline %d, epoch %d", m.Server, m.UUID, m.Version, m.Timeline, m.Epoch)},
 		{"taken in", console.Took(m.Finished.Sub(m.Started).Milliseconds()) + ", the applier was stopped for " + console.Took(m.StallMs)},
 		{"holds", fmt.Sprintf("%s; read %s, stored %s", holds, console.Size(m.Totals.ReadBytes), console.Size(m.Totals.StoredBytes))},
+		{"encrypted", encrypted}, {"restores", reaches},
 	} {
 		t.row(cell{row[0], console.Dim}, plain(row[1]))
 	}
 	c.printTable(t)
 	c.say("", "GTIDs: "+m.GTIDs.String())
+	if m.Damage != "" {
+		c.say(c.paint(console.Bad, "damaged")+": ", m.Damage)
+	}
 	if !m.Diverged.Empty() {
 		c.say(c.paint(console.Bad, "diverged")+": ",
-			"no surviving server has "+m.Diverged.String()+"; it is restored only when it is named, with --include-diverged")
+			"the master does not have "+m.Diverged.String()+"; it is restored only when it is named, with --include-diverged")
 	}
 	for _, w := range m.Warnings {
 		c.say("note: ", w)

@@ -134,6 +134,7 @@ func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter,
 		c.sayProduct(p, status.Brake)
 	}
 	c.sayLags(status.Products)
+	c.sayRestorable(status.Products)
 	c.sayPromises(status.Products)
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/backup/wire"
 )
 
 // backupCell is the age of the newest backup in object stores, for the table of products.
@@ -47,6 +48,31 @@ func anyBackups(products []api.Product) bool {
 	return slices.ContainsFunc(products, func(p api.Product) bool { return p.Copies != nil })
 }
 
+// sayRestorable says whether the backups are encrypted and what a restore can reach. Of many products it names those that are not
+// known to be encrypted.
+func (c *cli) sayRestorable(products []api.Product) {
+	const most = 3
+	products = slices.DeleteFunc(slices.Clone(products), func(p api.Product) bool { return p.Copies == nil })
+	var open []string
+	for _, p := range products {
+		switch r := p.Copies.Restorable; {
+		case len(products) <= most:
+			c.say(p.Name+": ", "backups: "+restorableText(r))
+		case r == nil || r.Encryption != wire.Encrypted:
+			open = append(open, p.Name)
+		}
+	}
+	if len(products) > most {
+		text := "all are encrypted"
+		if len(open) > 0 {
+			text = "those of " + some(open, 5) + " are not known to be encrypted"
+		}
+		c.say("backups: ", text+". \"failoverd status PRODUCT\" says what a restore can reach")
+	}
+}
+
+func restorableText(r *wire.Restorable) string { return r.EncryptionText() + "; " + r.RangeText() }
+
 // printBackupProblems prints a line for each problem with the backups of a product.
 func (c *cli) printBackupProblems(p api.Product) {
 	copies := p.Copies
@@ -59,6 +85,9 @@ func (c *cli) printBackupProblems(p api.Product) {
 		say("the recovery point is unknown: no backup is known to be restorable")
 	case point.Behind():
 		say("the recovery point is behind: a restore would lose the last %s", console.Age(point.AgeMs))
+	}
+	if why := copies.Stalled(); why != "" {
+		say("the recovery point stands still at the dump slave %s: %s", copies.Server, why)
 	}
 	switch {
 	case copies.Away:

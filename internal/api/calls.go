@@ -101,6 +101,10 @@ func (c *Client) ReportCopies(ctx context.Context, product string, report wire.R
 	if report.Schedule != nil {
 		query, report.Schedule = report.Schedule.Query(), nil
 	}
+	if report.Restorable != nil {
+		report.Restorable.AddTo(query)
+		report.Restorable = nil
+	}
 	if report.Encryption != nil {
 		report.Encryption.AddTo(query)
 	}

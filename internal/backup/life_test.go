@@ -206,7 +206,7 @@ func (l *life) ship(stores ...int) (shipped Shipped) {
 		first := l.snapshots[slices.Min(slices.Collect(maps.Keys(l.snapshots)))]
 		err := binlog.Ship(l.t.Context(), binlog.ShipRequest{Log: l, Store: p.Store, Codec: l.writer.Codec, Product: "shop", Lineage: line,
 			Epoch: func() uint64 { return placed.Epoch }, Starts: []topology.GTIDSet{setOf(first)}, Bytes: 700 + 300*i, Every: time.Second,
-			Now: func() time.Time { return l.now }, Report: func(s binlog.Shipped) { shipped = Shipped{line.Last(), s.Until, s.Run} }})
+			Now: func() time.Time { return l.now }, Report: func(s binlog.Shipped) { shipped = Shipped{Shipped: s, Timeline: line.Last()} }})
 		require.ErrorIs(l.t, err, errEnough)
 	}
 	return shipped

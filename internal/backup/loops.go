@@ -58,8 +58,8 @@ func (s *Service) due(now time.Time) (begin bool, why string, order uint64) {
 // shortfallLocked says why a restore falls short until there is a new snapshot, empty if it does not.
 func (s *Service) shortfallLocked() string {
 	newest := s.survey.Newest
-	if newest == nil {
-		return ""
+	if newest == nil || s.survey.Damaged != "" {
+		return s.survey.Damaged
 	}
 	if s.orders.Epoch != 0 && s.orders.Epoch < newest.Epoch {
 		return "the watchers are new"
@@ -73,16 +73,18 @@ func (s *Service) shortfallLocked() string {
 			return "the binary log goes on after " + log.Run.Needs.String()
 		case base != nil && base.Damage != "":
 			return base.Damage
+		case !newest.Diverged.Empty() && log.Until.After(newest.Finished) && log.Behind == "":
+			return "the newest snapshot has diverged, and the server has the master's data again"
 		}
 	}
 	return ""
 }
 
 func (s *Service) task() TakeOptions {
-	t := TakeOptions{Chain: s.chain()}
+	t := TakeOptions{Chain: s.chain(), Latest: s.chain}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.Full, t.DisabledEvents, t.Empty = s.survey.Newest == nil, s.orders.DisabledEvents, s.orders.Empty
+	t.Full, t.DisabledEvents = s.survey.Newest == nil, s.orders.DisabledEvents
 	if s.config.ScrubEvery > 0 {
 		t.Full, _ = snapshot.FullDue(s.survey.Newest, s.config.ScrubEvery, time.Now())
 	}
@@ -189,7 +191,9 @@ func (s *Service) surveyStores(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	survey.At = time.Now()
+	if survey.At = time.Now(); survey.Bases == nil {
+		survey.Bases = map[string]*Base{}
+	}
 	answered := len(survey.Stores) == 0
 	for _, store := range survey.Stores {
 		answered = answered || store.Error == ""
@@ -198,6 +202,11 @@ func (s *Service) surveyStores(ctx context.Context) {
 	defer s.mu.Unlock()
 	if old := s.survey.Newest; old != nil && (survey.Newest == nil || survey.Newest.Started.Before(old.Started)) && !answered {
 		survey.Newest, survey.PhysicalBegan = old, s.survey.PhysicalBegan
+	}
+	for _, store := range survey.Stores { // the age of what it had must go on growing, for alerts depend on it
+		if old := s.survey.Bases[store.Name]; store.Error != "" && survey.Bases[store.Name] == nil && old != nil {
+			survey.Bases[store.Name] = old
+		}
 	}
 	if survey.Drill == nil {
 		survey.Drill = s.survey.Drill
@@ -224,15 +233,23 @@ func (s *Service) ship(ctx context.Context, store string) {
 }
 
 func (s *Service) shipped(store string, now Shipped) {
+	if now.Unavailable != nil {
+		s.shipFailed(store, now.Unavailable)
+		return
+	}
 	s.mu.Lock()
 	ship, t := s.ships[store], now.Timeline
 	forked := t.Number != ship.Timeline.Number && store == s.config.Stores[0] && s.survey.Newest != nil && s.survey.Newest.Timeline != t.Number
 	_, gap := recoveryPoint(s.survey.Bases[store], now)
 	noted, err, since, isNew := ship.noted, ship.err, ship.since, gap != "" && gap != ship.gap
+	fell := now.Behind != "" && now.Behind != ship.Behind && store == s.config.Stores[0]
 	*ship = shipping{Shipped: now, known: true, gap: gap}
 	s.mu.Unlock()
 	if forked && t.Why != "" {
 		s.note(wire.Event{What: "ship", Outcome: "done", Why: fmt.Sprintf("timeline %d of the backups begins: %s", t.Number, t.Why)})
+	}
+	if fell {
+		s.config.Logger.Warn("the recovery point does not follow the master", "server", s.config.Server, "why", now.Behind)
 	}
 	if isNew {
 		s.config.Logger.Warn("binary log has a gap", "store", store, "gap", gap)

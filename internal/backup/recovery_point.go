@@ -10,10 +10,9 @@ import (
 
 // Shipped is how far the binary log is in a store.
 type Shipped struct {
-	Timeline snapshot.Timeline
-	// Until is the time up to which the store has all of the log since Run began; zero if that is not known.
-	Until time.Time
-	Run   binlog.Run
+	binlog.Shipped
+	Timeline  snapshot.Timeline
+	Encrypted bool
 }
 
 // Base is the snapshot that a restore from a store would begin with.

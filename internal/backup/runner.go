@@ -44,6 +44,7 @@ type Runner struct {
 	Logger         hclog.Logger
 
 	placing placing
+	extents extents
 	stores  slowStores
 
 	mu        sync.Mutex
@@ -85,12 +86,13 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 		return snapshot.Manifest{}, unreadStore{err}
 	}
 	manifests = slices.DeleteFunc(manifests, func(m snapshot.Manifest) bool { return m.Timeline != line.Last().Number })
-	r := snapshot.TakeRequest{Source: c.Source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
+	source := c.witnessed(t, manifests)
+	r := snapshot.TakeRequest{Source: source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
 		Timeline: line.Last().Number, Epoch: placed.Epoch, Server: c.Server, Workers: c.Workers,
 		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.wholeParent(ctx, p, c.parentIn(manifests)), Changes: c.Changes, Full: t.Full,
 		DisabledEvents: t.DisabledEvents,
 		Diverged: func(point snapshot.About) topology.GTIDSet {
-			return diverged(line.Last(), placed.Epoch, point, t.Empty, manifests)
+			return diverged(line.Last(), placed.Epoch, point, t.Empty, manifests).Union(source.errantIn(ctx, point, t.Physical))
 		}}
 	if t.Physical {
 		return snapshot.TakePhysical(ctx, r, c.Cloner)

@@ -16,7 +16,6 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Service schedules the backups of one product: snapshots, binary log shipping and the maintenance of the stores. It decides
@@ -28,6 +27,7 @@ type Service struct {
 	// What the leader last said, and when; zero while it has not been heard.
 	orders wire.Orders
 	heard  time.Time
+	asked  time.Time // when the report was sent that it answered
 	// refused is why the leader refuses this service.
 	refused string
 	survey  Survey
@@ -115,8 +115,8 @@ type Operations interface {
 // TakeOptions are the settings of one snapshot.
 type TakeOptions struct {
 	binlog.Chain
-	// Empty is as in Orders.
-	Empty topology.GTIDSet
+	// Latest returns the chain as it is by now. It may be nil.
+	Latest func() binlog.Chain
 	// Full says that everything is read again.
 	Full bool
 	// Physical asks for a physical base instead of a logical snapshot.
@@ -127,17 +127,19 @@ type TakeOptions struct {
 
 // Survey is what the stores hold.
 type Survey struct {
-	// Newest is the newest whole snapshot in any store, nil without one.
-	Newest *snapshot.Manifest
+	// Newest is the newest sound snapshot in any store, nil without one. Damaged names a newer one that is not.
+	Newest  *snapshot.Manifest
+	Damaged string
 	// PhysicalBegan is when the newest good physical base of the current history began, zero without one. The other members
 	// leave physical bases out.
 	PhysicalBegan time.Time
 	Stores        []wire.StoreReport // their ages are as of At
 	// Bases are the newest good snapshots of the current history, by store.
-	Bases map[string]*Base
-	Drill *wire.DrillNote
-	Days  []wire.Day
-	At    time.Time
+	Bases    map[string]*Base
+	Holdings Holdings
+	Drill    *wire.DrillNote
+	Days     []wire.Day
+	At       time.Time
 }
 
 // shipping is the state of binary log shipping to one store.
@@ -209,7 +211,14 @@ func (s *Service) Once(ctx context.Context) (snapshot.Manifest, error) {
 	if why := s.wait(); why != "" {
 		return snapshot.Manifest{}, fmt.Errorf("%w: %s", ErrNotNow, why)
 	}
-	m, err := s.config.Work.Take(ctx, s.task(), func(p snapshot.Progress) { s.set(func() { s.progress = p }) })
+	task := s.task()
+	if s.config.Leader != nil { // no loop reports meanwhile
+		task.Latest = func() binlog.Chain {
+			_ = s.exchange(ctx, once)
+			return s.chain()
+		}
+	}
+	m, err := s.config.Work.Take(ctx, task, func(p snapshot.Progress) { s.set(func() { s.progress = p }) })
 	if err != nil {
 		return m, err
 	}
@@ -255,7 +264,8 @@ func (s *Service) leave(ctx context.Context, instance string) {
 func (s *Service) exchange(ctx context.Context, instance string) error {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	report := s.Report(time.Now())
+	asked := time.Now()
+	report := s.Report(asked)
 	report.Instance = instance
 	orders, err := s.config.Leader.Report(ctx, report)
 	s.mu.Lock()
@@ -274,6 +284,7 @@ func (s *Service) exchange(ctx context.Context, instance string) error {
 			s.wake()
 		}
 		s.refused, s.orders, s.heard, s.cuts = "", orders, time.Now(), snapshot.MergeCuts(s.cuts, orders.Cuts)
+		s.asked = asked
 	}
 	if why := s.yieldLocked(s.taking); why != "" && s.cancel != nil {
 		s.cancel(yielded{why})
@@ -327,8 +338,14 @@ func (s *Service) waitLocked() string {
 func (s *Service) chain() binlog.Chain {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return binlog.Chain{Watched: s.config.Leader != nil, Epoch: s.orders.Epoch, Cuts: s.cuts, Wait: s.waitLocked(),
-		Doubt: s.orders.Doubt, DoubtSince: s.heard.Add(-time.Duration(s.orders.DoubtMs) * time.Millisecond)}
+	chain := binlog.Chain{Watched: s.config.Leader != nil, Epoch: s.orders.Epoch, Cuts: s.cuts, Wait: s.waitLocked(),
+		Doubt: s.orders.Doubt, DoubtSince: s.heard.Add(-time.Duration(s.orders.DoubtMs) * time.Millisecond),
+		Empty: s.orders.Empty, Quarantined: s.orders.Quarantined, Asked: s.asked}
+	if m := s.orders.Master; m != nil {
+		chain.Master = &binlog.Master{UUID: m.UUID, Executed: m.Executed, Lacks: m.Lacks,
+			At: s.asked.Add(-time.Duration(m.AgeMs) * time.Millisecond).UTC()}
+	}
+	return chain
 }
 
 // Report returns the present status of the service.
@@ -358,12 +375,14 @@ func (s *Service) Report(now time.Time) wire.Report {
 		drill.AgeMs = now.Sub(d.At).Milliseconds()
 		r.Drill = &drill
 	}
+	holdings, behind := s.survey.Holdings, ""
 	for _, store := range s.survey.Stores {
 		if store.AgeMs >= 0 {
 			store.AgeMs += now.Sub(s.survey.At).Milliseconds()
 		}
 		store.ShippedMs = -1
 		if ship := s.ships[store.Name]; ship != nil && s.config.Ship {
+			holdings, behind = holdings.with(store.Name, ship.Shipped), cmp.Or(behind, ship.Behind)
 			var point time.Time
 			point, store.Gap = recoveryPoint(s.survey.Bases[store.Name], ship.Shipped)
 			if store.ShipError = ship.err; !point.IsZero() {
@@ -372,6 +391,8 @@ func (s *Service) Report(now time.Time) wire.Report {
 		}
 		r.Stores = append(r.Stores, store)
 	}
+	restorable := holdings.Restorable()
+	restorable.Behind, r.Restorable = behind, &restorable
 	return r
 }
 

@@ -45,6 +45,7 @@ type worked struct {
 	drifted   []snapshot.TableID
 	ships     int
 	storeAway bool
+	damaged   int // the number of a snapshot, from 1
 	refills   []wire.Refill
 	before    *snapshot.Manifest // there from an earlier process
 }
@@ -56,6 +57,9 @@ func (w *fakeWork) Survey(context.Context) Survey {
 		return Survey{Stores: []wire.StoreReport{{Name: "s3", AgeMs: -1, Error: "away"}}}
 	}
 	s := Survey{Newest: w.before, Stores: []wire.StoreReport{{Name: "s3", AgeMs: 0}}}
+	if len(w.taken) == w.damaged && w.damaged > 0 {
+		s.Damaged = "the newest snapshot is damaged"
+	}
 	if len(w.taken) > 0 {
 		newest := w.taken[len(w.taken)-1]
 		s.Newest, s.Bases = &newest, map[string]*Base{"s3": {GTIDs: newest.GTIDs, Point: newest.Point}}
@@ -144,7 +148,7 @@ func (w *fakeWork) Ship(ctx context.Context, _ string, _ func() binlog.Chain, te
 		w.mu.Lock()
 		run := w.run
 		w.mu.Unlock()
-		tell(Shipped{Until: time.Now(), Run: run})
+		tell(Shipped{Shipped: binlog.Shipped{Until: time.Now(), Run: run}})
 	}
 	return nil
 }
@@ -482,6 +486,26 @@ func TestServiceShipsAgainAfterAFailure(t *testing.T) {
 		time.Sleep(time.Minute)
 		assert.Equal(t, []string{"ship failed: binlog.000004 is purged", "ship done"}, leader.outcomes())
 		assert.Empty(t, leader.report().Stores[0].ShipError)
+	})
+}
+
+func TestShippedAgeGrowsWhileStoreCannotBeListed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		work, leader := running(t, nil)
+		time.Sleep(2 * time.Minute)
+		work.set(func() { work.shipError, work.storeAway = errors.New("access denied"), true })
+		time.Sleep(3 * time.Minute)
+		assert.GreaterOrEqual(t, leader.report().Stores[0].ShippedMs, int64(179_000))
+	})
+}
+
+func TestDamagedNewestSnapshotIsReplacedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		work, _ := running(t, func(c *ServiceConfig) { c.Every = 24 * time.Hour })
+		time.Sleep(10 * time.Minute)
+		work.set(func() { work.damaged = 1 })
+		time.Sleep(10 * time.Minute)
+		assert.Equal(t, 2, work.count())
 	})
 }
 

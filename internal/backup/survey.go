@@ -3,10 +3,12 @@ package backup
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
 // Survey implements Operations. What cannot be read is in the report of its store.
@@ -14,12 +16,16 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 	now := time.Now()
 	s := Survey{At: now, Bases: map[string]*Base{}}
 	line, unknown := c.prompt().Lineage(ctx, 0) // the report of each store has the reason
+	var held []snapshot.StoredSnapshot
+	var unread []error
 	newestIDs := map[string]string{}
-	var all []string // in any place
+	var all []string           // in any place
+	var last snapshot.Manifest // sound or not
 	days := calendar{}
 	for _, p := range c.prompt().Places {
 		report := wire.StoreReport{Name: p.Name, AgeMs: -1, ShippedMs: -1}
 		manifests, errs := c.prompt().ListIn(ctx, p)
+		held, unread = withSnapshots(held, manifests), append(unread, errs...)
 		for _, err := range errs {
 			report.Error = err.Error()
 		}
@@ -30,6 +36,12 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 			}
 		}
 		for _, m := range manifests {
+			if m.Logical() && m.Started.After(last.Started) {
+				last = m
+			}
+			if m.Damage != "" {
+				continue
+			}
 			if m.Physical {
 				if (unknown != nil || line.Holds(m)) && m.Diverged.Empty() && m.Started.After(s.PhysicalBegan) {
 					s.PhysicalBegan = m.Started
@@ -60,8 +72,64 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 			}
 		}
 	}
+	if last.Damage != "" {
+		s.Damaged = "snapshot " + last.ID + " is damaged"
+	}
+	s.Holdings = readHoldings(ctx, c.prompt(), held, unread, c.extentIn)
 	s.Days = days.since(now.Add(-calendarLength))
 	return s
+}
+
+// withSnapshots adds the snapshots of another store, and keeps the oldest first.
+func withSnapshots(held []snapshot.StoredSnapshot, manifests []snapshot.Manifest) []snapshot.StoredSnapshot {
+	for _, m := range manifests {
+		if !slices.ContainsFunc(held, func(h snapshot.StoredSnapshot) bool { return h.ID == m.ID }) {
+			held = append(held, snapshot.StoredSnapshot{Manifest: m})
+		}
+	}
+	slices.SortStableFunc(held, func(a, b snapshot.StoredSnapshot) int { return a.Point.Compare(b.Point) })
+	return held
+}
+
+// extents are the listings of the stores' binary logs. One takes hundreds of requests, so the shippers tell what was added since.
+type extents struct {
+	mu     sync.Mutex
+	listed map[string]listedExtent // by store
+}
+
+type listedExtent struct {
+	binlog.Extent
+	at time.Time
+	// timeline is the one that it follows, and known is how many timelines there were.
+	timeline uint64
+	known    int
+}
+
+// extentIn is binlog.ExtentIn. It lists a store again after a sweep, and when a timeline has begun.
+func (c *Runner) extentIn(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore,
+	line snapshot.Lineage) (binlog.Extent, error) {
+	timelines, err := r.TimelinesIn(ctx, p)
+	if err != nil {
+		return binlog.Extent{}, err
+	}
+	c.mu.Lock()
+	swept, damage := c.swept[p.Name], c.logDamage[p.Name]
+	c.mu.Unlock()
+	c.extents.mu.Lock()
+	defer c.extents.mu.Unlock()
+	e := c.extents.listed[p.Name]
+	if e.timeline != line.Last().Number || e.known != len(timelines) || e.at.Before(swept) || time.Since(e.at) > sweepEvery {
+		e = listedExtent{at: time.Now(), timeline: line.Last().Number, known: len(timelines)}
+		if e.Extent, err = binlog.ExtentIn(ctx, r, p, line); err != nil {
+			return binlog.Extent{}, err
+		}
+		if c.extents.listed == nil {
+			c.extents.listed = map[string]listedExtent{}
+		}
+		c.extents.listed[p.Name] = e
+	}
+	e.Damaged = damage.at
+	return e.Extent, nil
 }
 
 // Summarize returns the summary of a snapshot that the watchers and the CLI show.

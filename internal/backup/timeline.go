@@ -16,6 +16,8 @@ import (
 type placing struct {
 	turn sync.Mutex // one Place at a time
 
+	witness binlog.Witness
+
 	mu   sync.Mutex
 	last binlog.Placement
 	// shippers are those that follow the server's log on that timeline. While one does, the server's history cannot have changed.
@@ -37,6 +39,7 @@ func (c *Runner) place(ctx context.Context, chain binlog.Chain, again bool) (bin
 	if placed.Timelines == nil {
 		return placed, err
 	}
+	c.placing.witness.Recall(placed.Past)
 	t := placed.Timelines.Current()
 	if placed.Forked {
 		c.Logger.Warn("a new timeline begins", "timeline", t.Number, "parent", t.Parent, "fork", t.Fork.String(), "why", t.Why)
@@ -134,14 +137,18 @@ func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain 
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	defer c.noteShipper(p.Name, line.Last(), nil)
-	r := binlog.ShipRequest{Log: c.Log, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product, Lineage: line,
+	r := binlog.ShipRequest{Log: c.placing.witness.Log(c.Log, chain), Store: p.Store, Codec: c.Repository.Codec,
+		Product: c.Repository.Product, Lineage: line,
 		Epoch: func() uint64 { return max(placed.Epoch, chain().Epoch) }, Every: c.ShipEvery, Bytes: c.ShipBytes,
 		Report: func(s binlog.Shipped) {
 			if !c.noteShipper(p.Name, line.Last(), stop) || chain().DoubtChanged(line.Last()) {
 				stop(errNewTimeline)
 				return
 			}
-			tell(Shipped{Timeline: line.Last(), Until: s.Until, Run: s.Run})
+			if s.Unavailable != nil { // it does not read the server's log meanwhile, so it proves nothing
+				c.noteShipper(p.Name, line.Last(), nil)
+			}
+			tell(Shipped{Shipped: s, Timeline: line.Last(), Encrypted: c.Repository.Codec.Encrypts()})
 		}}
 	for _, m := range start {
 		if m.Diverged.Empty() && line.Holds(m) {

@@ -36,7 +36,7 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 	}
 	s.noteEncryption(ctx, p, report)
 	orders := instructionsFor(*p, server, ordered)
-	orders.Refill = s.restoreRequest(ctx, p)
+	orders.Refill, orders.Master = s.restoreRequest(ctx, p), s.masterFor(ctx, p, server)
 	orders.Doubt, orders.DoubtMs = s.doubtAbout(ctx, product, server)
 	for _, cut := range p.Cuts {
 		if last := p.Chain.Last; last != nil && last.Epoch == cut.Epoch {
@@ -48,6 +48,28 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 		}
 	}
 	return orders, nil
+}
+
+// masterFor returns what the backups of a server are held against. It is nil while the master may change, or does not answer.
+func (s *Service) masterFor(ctx context.Context, p *journal.Product, server topology.Server) *wire.Master {
+	master, is := p.Chain.At(topology.Master)
+	if !is || p.Open != nil && p.Open.Plan.Kind.Promotes() {
+		return nil
+	}
+	live, err := s.watcher.Live(ctx, p.Chain.Product, false)
+	if err != nil || live.Case.Promoting || live.Case.Chain.Epoch != p.Chain.Epoch {
+		return nil
+	}
+	seen := live.Case.Digest()
+	facts, age := seen.Facts(master.Name)
+	if facts == nil || !seen.Up(master.Name) || !seen.SameMaster() {
+		return nil
+	}
+	m := &wire.Master{UUID: facts.UUID, AgeMs: age.Std().Milliseconds(), Executed: facts.Executed}
+	if _, known := live.Case.Chain.Server(server.Name); known && server.Name != master.Name {
+		m.Lacks = seen.Errant(server.Name).Union(server.Real)
+	}
+	return m
 }
 
 // doubtAbout says why the backups of a server may lack rows, and for how many milliseconds that is known.
@@ -71,6 +93,7 @@ func (s *Service) doubtAbout(ctx context.Context, product string, server topolog
 // instructionsFor returns the instructions for server's dump service. ordered is the number of the pending snapshot request, or 0 if none.
 func instructionsFor(p journal.Product, server topology.Server, ordered uint64) wire.Orders {
 	o := wire.Orders{Epoch: p.Chain.Epoch, Seat: server.Seat, Acks: p.Chain.IsAcker(server.Name), Take: ordered,
+		Quarantined:    server.Standing == topology.Quarantined,
 		DisabledEvents: append([]string{}, p.Chain.DisabledEvents...),
 		Empty:          p.Chain.Burned.Union(p.Chain.Burning).Union(server.Harmless).Minus(server.Doubt).Minus(server.Real)}
 	switch {

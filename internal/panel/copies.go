@@ -17,6 +17,9 @@ type copiesCard struct {
 	// Point is the recovery point in whole minutes. PointBehind is judged before it is rounded.
 	Point       wire.RecoveryPoint
 	PointBehind bool
+	// Standstill says why the recovery point stands still. Encryption and Range are clauses, and Protected is true if all is encrypted.
+	Standstill, Encryption, Range string
+	Protected                     bool
 	// Target is the age that a snapshot reaches at most when all is well, in milliseconds.
 	Target int64
 	Weeks  [][]day
@@ -67,6 +70,9 @@ func copiesOf(id string, p api.Product, now time.Time) copiesCard {
 	card.Point, copies.Recovery = copies.RecoveryPoint(), nil
 	card.PointBehind = card.Point.Behind()
 	card.Point.AgeMs = inMinutes(card.Point.AgeMs)
+	restorable := rangeInMinutes(copies.Restorable)
+	card.Standstill, card.Encryption, card.Range = copies.Stalled(), restorable.EncryptionText(), restorable.RangeText()
+	card.Protected, copies.Restorable = restorable != nil && restorable.Encryption == wire.Encrypted, nil
 	copies.SilentMs, copies.NextMs = 0, inMinutes(copies.NextMs)
 	if copies.Newest != nil {
 		newest := *copies.Newest
@@ -100,6 +106,21 @@ func inMinutes(ms int64) int64 {
 		return ms
 	}
 	return ms / 60_000 * 60_000
+}
+
+// rangeInMinutes rounds the end of each window down, unless nothing would be left of it.
+func rangeInMinutes(r *wire.Restorable) *wire.Restorable {
+	if r == nil {
+		return nil
+	}
+	rounded := *r
+	rounded.Windows = slices.Clone(r.Windows)
+	for i, w := range rounded.Windows {
+		if to := w.To.Truncate(time.Minute); to.After(w.From) {
+			rounded.Windows[i].To = to
+		}
+	}
+	return &rounded
 }
 
 func running(r *wire.Running) *wire.Running {

@@ -77,6 +77,13 @@ func (d *deployment) settle(ctx context.Context, moment time.Time) error {
 				point = reached
 			}
 		}
+		if r := copies.Restorable; r != nil && len(r.Windows) > 0 { // the stores learn of idle time only at intervals
+			if to := r.Windows[len(r.Windows)-1].To; to.Before(moment) {
+				return fmt.Errorf("a restore reaches only %s", to)
+			} else if to.Before(point) {
+				point = to
+			}
+		}
 		d.era().promised = point
 		return nil
 	})

@@ -14,7 +14,11 @@ func (h *handler) reportBackups(ctx context.Context, c *call, ask wire.Report) (
 	if err != nil {
 		return nil, api.BadRequestf("%v", err)
 	}
-	ask.Schedule = cmp.Or(schedule, ask.Schedule)
+	restorable, err := wire.ParseRestorable(c.request.URL.Query())
+	if err != nil {
+		return nil, api.BadRequestf("%v", err)
+	}
+	ask.Schedule, ask.Restorable = cmp.Or(schedule, ask.Schedule), cmp.Or(restorable, ask.Restorable)
 	ask.Encryption = wire.ParseEncryption(c.request.URL.Query())
 	return h.Control.ReportBackups(ctx, c.product(), ask)
 }

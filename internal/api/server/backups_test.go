@@ -38,7 +38,9 @@ func TestReportsOfTheDumpServiceAreInTheStatus(t *testing.T) {
 	b, url := serve(t)
 	assert.Nil(t, into[api.Status](t, "GET", url+"/v1/status", "").Products[0].Copies, "nobody has reported")
 	orders := post(t, url, reported())
-	assert.Equal(t, wire.Orders{Epoch: 1, Seat: topology.Dump, DisabledEvents: []string{}}, orders)
+	master := apitest.Facts()["db1"]
+	assert.Equal(t, wire.Orders{Epoch: 1, Seat: topology.Dump, DisabledEvents: []string{},
+		Master: &wire.Master{UUID: master.UUID, AgeMs: 80, Executed: master.Executed}}, orders)
 
 	b.Clock = b.Clock.Add(4 * time.Second)
 	c := into[api.Status](t, "GET", url+"/v1/status", "").Products[0].Copies
@@ -160,8 +162,10 @@ func TestTheScheduleIsNoMemberOfTheReportThatIsSent(t *testing.T) {
 	require.NoError(t, err)
 	report := reported()
 	report.Schedule = &wire.Schedule{ShipEveryMs: 5000}
+	report.Restorable = &wire.Restorable{Encryption: wire.Encrypted}
 	_, err = client.ReportCopies(t.Context(), "shop", report)
 	require.NoError(t, err)
 	assert.Contains(t, members, "instance")
 	assert.NotContains(t, members, "schedule")
+	assert.NotContains(t, members, "restorable")
 }

@@ -28,6 +28,17 @@ func (r Report) RecoveryPoint() RecoveryPoint {
 	return point
 }
 
+// stalledAfterMs is the age from which a reason for a recovery point to stand still is told. A failover is over by then.
+const stalledAfterMs = 15_000
+
+// Stalled says what about the dump slave keeps the recovery point from following the master; empty for nothing.
+func (r Report) Stalled() string {
+	if point := r.RecoveryPoint(); r.Restorable == nil || point.Known() && point.AgeMs < stalledAfterMs {
+		return ""
+	}
+	return r.Restorable.Behind
+}
+
 // reachedBy returns the ages of the moments that a store can restore: its newest snapshot, and the end of its binary log.
 func (r Report) reachedBy(s StoreReport) (agesMs []int64) {
 	if s.Newest == "" { // it is empty or does not answer, and a binary log alone restores nothing

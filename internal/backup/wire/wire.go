@@ -47,6 +47,8 @@ type Report struct {
 	Schedule *Schedule `json:"schedule,omitempty"`
 	// Encryption is nil from a service of an earlier release, and from one that does not know it yet. It is sent in the query too.
 	Encryption *Encryption `json:"-"`
+	// Restorable is nil from a service of an earlier release. It is sent in the query too.
+	Restorable *Restorable `json:"restorable,omitempty"`
 }
 
 // Day is what there is of one day (UTC).
@@ -144,6 +146,19 @@ type Orders struct {
 	// Refill names an empty server of the chain that the service is to restore a backup into, for as long as it is set.
 	// Services of earlier releases do not know it.
 	Refill *Refill `json:"refill,omitempty"`
+	// Master is nil while a promotion is open or the master does not answer, and from a leader of an earlier release.
+	Master *Master `json:"master,omitempty"`
+	// Quarantined says that the server's data is not its chain's.
+	Quarantined bool `json:"quarantined,omitempty"`
+}
+
+// Master is the chain's master as the watchers saw it AgeMs ago.
+type Master struct {
+	UUID     string           `json:"uuid"`
+	AgeMs    int64            `json:"ageMs"`
+	Executed topology.GTIDSet `json:"executed"`
+	// Lacks are transactions of the server that is backed up which the master never had.
+	Lacks topology.GTIDSet `json:"lacks,omitzero"`
 }
 
 // Refill is the request to restore the newest backup into a server of the chain.

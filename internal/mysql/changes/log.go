@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql"
@@ -53,7 +54,7 @@ func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 		return s, fmt.Errorf("state of the binary log: %w", err)
 	}
 	var executed, purged string
-	if err := conn.QueryRowContext(ctx, setsSQL).Scan(&s.UUID, &executed, &purged); err != nil {
+	if err := conn.QueryRowContext(ctx, setsSQL).Scan(&s.UUID, &executed, &purged, &s.Writable, &s.SuperReadOnly); err != nil {
 		return s, fmt.Errorf("state of the binary log: %w", err)
 	}
 	if s.Executed, err = topology.ParseGTIDSet(executed); err != nil {
@@ -62,38 +63,54 @@ func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 	if s.Purged, err = topology.ParseGTIDSet(purged); err != nil {
 		return s, err
 	}
-	if s.Master = s.UUID; link != nil {
-		s.Master = link.source
+	now := time.Now().UTC()
+	if link == nil {
+		s.Master, s.Fresh = s.UUID, now
+		return s, nil
 	}
-	switch now := time.Now().UTC(); {
-	case link == nil:
-		s.Fresh = now
-	case link.running && s.Executed.Contains(link.received):
-		s.Fresh = now.Add(-link.heartbeatAge)
+	s.Master, s.Disconnected, s.Relayed = link.source, !link.receives, link.relays(s.Executed)
+	switch backlog := !s.Executed.Contains(link.received); {
+	case backlog && !link.applies:
+		s.Behind = "its applier is stopped (START REPLICA starts it)"
+	case backlog && link.delayed:
+		s.Behind = "it applies with a delay (SOURCE_DELAY)"
+	case !backlog && link.receives && link.heartbeatAge.Valid:
+		s.Fresh = now.Add(-time.Duration(link.heartbeatAge.Int64) * time.Microsecond)
 	}
 	return s, nil
 }
 
 // link is how a replica hears from its source.
 type link struct {
-	source       string // its UUID
-	running      bool
-	received     topology.GTIDSet
-	heartbeatAge time.Duration
+	source                     string // its UUID
+	receives, applies, delayed bool
+	received                   topology.GTIDSet
+	// queued is the GTID that was received last; empty before the first since the server started.
+	queued       string
+	heartbeatAge sql.NullInt64 // microseconds
+}
+
+// relays reports whether the source passes on the transactions of another server, as far as a replica with executed can tell.
+func (l *link) relays(executed topology.GTIDSet) bool {
+	if origin, _, is := strings.Cut(l.queued, ":"); is {
+		return origin != l.source
+	}
+	return !executed.Empty() && executed.OfServer(l.source).Empty()
 }
 
 // linkOf is nil for a server that is no replica.
 func linkOf(ctx context.Context, conn *sql.Conn) (*link, error) {
-	var source, state, received string
-	var age sql.NullInt64
-	err := conn.QueryRowContext(ctx, linkSQL).Scan(&source, &state, &received, &age)
+	var l link
+	var received string
+	var queued sql.NullString
+	err := conn.QueryRowContext(ctx, linkSQL).Scan(&l.source, &l.receives, &received, &queued, &l.heartbeatAge, &l.applies, &l.delayed)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	l := &link{source: source, running: state == "ON" && age.Valid, heartbeatAge: time.Duration(age.Int64) * time.Microsecond}
+	l.queued = queued.String
 	l.received, err = topology.ParseGTIDSet(received)
-	return l, err
+	return &l, err
 }

@@ -6,10 +6,18 @@ import "github.com/failoverd/failoverd/internal/snapshot/binlog"
 const (
 	// SELECT on performance_schema, which everybody has for this table.
 	variableSQL = `SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_NAME = ?`
-	setsSQL     = `SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged`
-	// SELECT on performance_schema. The time of the last heartbeat is zero before the first: then its age is NULL.
-	linkSQL = `SELECT SOURCE_UUID, SERVICE_STATE, RECEIVED_TRANSACTION_SET, IF(LAST_HEARTBEAT_TIMESTAMP > '2000-01-01', TIMESTAMPDIFF(MICROSECOND, LAST_HEARTBEAT_TIMESTAMP, NOW(6)), NULL)
-FROM performance_schema.replication_connection_configuration JOIN performance_schema.replication_connection_status USING (CHANNEL_NAME) WHERE CHANNEL_NAME = '' AND HOST <> ''`
+	setsSQL     = `SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged, NOT @@GLOBAL.read_only, @@GLOBAL.super_read_only`
+	// SELECT on performance_schema. The time of the last heartbeat is zero before the first: then its age is NULL. The named
+	// channels of a server that takes writes import into a master.
+	linkSQL = `SELECT s.SOURCE_UUID, s.SERVICE_STATE = 'ON', s.RECEIVED_TRANSACTION_SET, s.LAST_QUEUED_TRANSACTION,
+ IF(s.LAST_HEARTBEAT_TIMESTAMP > '2000-01-01', TIMESTAMPDIFF(MICROSECOND, s.LAST_HEARTBEAT_TIMESTAMP, NOW(6)), NULL),
+ a.SERVICE_STATE = 'ON', d.DESIRED_DELAY > 0
+FROM performance_schema.replication_connection_configuration c
+JOIN performance_schema.replication_connection_status s USING (CHANNEL_NAME)
+JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)
+JOIN performance_schema.replication_applier_configuration d USING (CHANNEL_NAME)
+WHERE c.HOST <> '' AND (c.CHANNEL_NAME = '' OR @@GLOBAL.read_only) ORDER BY c.CHANNEL_NAME LIMIT 1`
+	engineSQL = `SELECT COALESCE(ENGINE, '') FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
 
 	// For a replay, whose account has all privileges.
 	// otherSourcesSQL names the sources that the server has, but for a replay's.

@@ -11,7 +11,7 @@ import (
 )
 
 // mostLag is the replication lag up to which a replica's data counts as current.
-const mostLag = time.Minute
+const mostLag = 10 * time.Second
 
 // replication is the state of a replica's link at a point. Times are zero where the server does not know them.
 type replication struct {

@@ -21,6 +21,21 @@ type Chain struct {
 	// Doubt says why the server may lack rows although it has their GTIDs. The watchers noticed that at DoubtSince.
 	Doubt      string
 	DoubtSince time.Time
+	// Empty are GTIDs that a master filled with empty transactions, or that are known to have changed nothing.
+	Empty       topology.GTIDSet
+	Quarantined bool
+	// Master is nil while the leader does not tell. Asked is when the leader was asked.
+	Master *Master
+	Asked  time.Time
+}
+
+// Master is the chain's master, as the watchers saw it at some time.
+type Master struct {
+	UUID     string
+	At       time.Time
+	Executed topology.GTIDSet
+	// Lacks are transactions of the backed-up server that the master never had.
+	Lacks topology.GTIDSet
 }
 
 // DoubtChanged reports whether the watchers have begun or ceased to doubt the server since a timeline began.
@@ -36,6 +51,7 @@ type head struct {
 	epoch   uint64
 	servers []string
 	tip     Tip
+	errant  topology.GTIDSet
 }
 
 // Contradicts reports whether the watchers are others than those under which a timeline reached an epoch.
@@ -77,7 +93,7 @@ func whyFork(h head, server State, chain Chain, reused bool) (string, error) {
 		return "", nil
 	}
 	undecided := func(reason string) (string, error) { return "", fmt.Errorf("%w (%s): %s", ErrUndecided, why, reason) }
-	switch replica := server.Master != server.UUID; {
+	switch replica := server.linked(); {
 	case chain.Wait != "":
 		return undecided(chain.Wait)
 	case lost.Empty() && !reused: // the new timeline gives up nothing

@@ -36,7 +36,7 @@ type HistoryRequest struct {
 	ToTime  time.Time
 	ToGTIDs topology.GTIDSet
 	Before  topology.GTIDSet
-	// Diverged takes what did not survive a promotion too.
+	// Diverged also takes what did not survive a promotion, or was written to the dump slave.
 	Diverged bool
 }
 
@@ -52,7 +52,7 @@ type History struct {
 	Until time.Time
 	// Omit is what a Player leaves out of them.
 	Omit Omit
-	// LeftOut are transactions that did not survive a promotion.
+	// LeftOut are transactions that did not survive a promotion, or were written to the dump slave.
 	LeftOut topology.GTIDSet
 	// Abandoned is an ancestor that had gone on beyond the fork at ToTime, while the lineage had not yet; 0 if there is none.
 	Abandoned uint64

@@ -28,6 +28,23 @@ type State struct {
 	UUID, Master     string
 	Executed, Purged topology.GTIDSet
 	// Fresh says that Executed has everything that the server's source had at that time; zero when that is not known. A
-	// server that takes writes itself is always up to date.
+	// server without a source is always up to date. A Witness says this of the master instead.
 	Fresh time.Time
+	// Behind is a clause on why Fresh is not known, such as "its applier is stopped". It is empty for a lag that passes by itself.
+	Behind string
+	// Disconnected says that it has a link and receives nothing. Relayed says that its source has not itself committed the last
+	// transaction that it sent, so that the source may be a replica.
+	Disconnected, Relayed bool
+	// Writable says that read_only is off.
+	Writable, SuperReadOnly bool
+
+	// The rest is known to a Witness only. Local are the transactions of a replica that no master committed. Errant are those of
+	// them that may have changed rows or definitions.
+	Local, Errant topology.GTIDSet
+	Quarantined   bool
 }
+
+func (s State) linked() bool { return s.Master != s.UUID }
+
+// own returns the transactions that the server committed itself.
+func (s State) own() topology.GTIDSet { return s.Executed.OfServer(s.UUID) }

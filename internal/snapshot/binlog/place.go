@@ -17,6 +17,8 @@ type Placement struct {
 	Epoch uint64
 	// Forked says that the timeline has just begun.
 	Forked bool
+	// Past is what the stores held before. Only Place sets it.
+	Past Past
 }
 
 // Place holds a server against the current timeline, and begins a new one if its history is another. It writes that, and the
@@ -67,6 +69,7 @@ func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, no
 		}
 		p = Placement{Timelines: begin(r, p.Timelines, shelves, t, now), Epoch: max(chain.Epoch, 1), Forked: true}
 	}
+	p.Past = Past{Servers: current.servers, GTIDs: current.gtids, Errant: current.errant, Tip: current.tip.GTID}
 	var failures []error
 	for _, s := range shelves {
 		if err := snapshot.PutTimelines(ctx, s.Store, r.Product, p.Timelines); err != nil {
@@ -112,7 +115,7 @@ func headOf(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifest
 		if len(ids) > 0 {
 			h.epoch = max(h.epoch, ids[len(ids)-1].Epoch)
 		}
-		if !found {
+		if h.errant = h.errant.Union(last.Errant); !found {
 			h.gtids = h.gtids.Union(s.notes[t.Number].GTIDs)
 		}
 		if h.gtids, h.servers = h.gtids.Union(last.whole()), append(h.servers, last.UUID); last.Tip.Committed.After(h.tip.Committed) {

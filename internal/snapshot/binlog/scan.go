@@ -27,7 +27,7 @@ type Scanned struct {
 	Begins, Ends time.Time
 	// Gaps are sentences on what is missing or damaged in the part that was read.
 	Gaps []string
-	// LeftOut are transactions in that part that did not survive a promotion. They were not yielded.
+	// LeftOut are transactions in that part that the master does not have. They were not yielded.
 	LeftOut topology.GTIDSet
 }
 
@@ -81,7 +81,7 @@ func (s *scan) timeline(ctx context.Context, shelves []*shelf, at int) error {
 	if oldest, err := best.header(ctx, ids[0]); err == nil && s.Begins.IsZero() {
 		s.Begins = oldest.First
 	}
-	s.Ends = later(later(most.Last, most.Tip.Committed), best.notes[t.Number].At)
+	s.Ends = later(most.until(), best.notes[t.Number].At)
 	first, err := best.first(ctx, ids, func(header Segment) bool {
 		return s.Since.IsZero() || !later(header.First, header.Tip.Committed).Before(s.Since)
 	})
@@ -110,7 +110,7 @@ func (s *scan) segments(ctx context.Context, from *shelf, ids []SegmentID, at in
 		s.met, named = s.met.Union(previous), false
 		err = segment.Each(func(e Event) error {
 			if e.Begins {
-				if !s.Until.IsZero() && e.Committed.After(s.Until) {
+				if s.isLate(e) && !segment.Local.Contains(e.GTID) {
 					return errStop
 				}
 				if current = e; !s.wants(from, segment, at, e) {
@@ -133,9 +133,11 @@ func (s *scan) segments(ctx context.Context, from *shelf, ids []SegmentID, at in
 	return nil
 }
 
+func (s *scan) isLate(e Event) bool { return !s.Until.IsZero() && e.Committed.After(s.Until) }
+
 func (s *scan) wants(from *shelf, segment Segment, at int, e Event) bool {
 	switch {
-	case e.Committed.Before(s.Since) || s.met.Contains(e.GTID):
+	case e.Committed.Before(s.Since) || s.isLate(e) || s.met.Contains(e.GTID):
 		return false
 	case !from.lost(s.line[at], segment, e.Committed, e.GTID).Empty():
 		s.LeftOut = s.LeftOut.Union(e.GTID)

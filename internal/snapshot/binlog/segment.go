@@ -46,11 +46,18 @@ type Segment struct {
 	// Run and Tip are carried from segment to segment, so that the last one tells all that a shipper needs to go on.
 	Run Run `json:"run,omitzero"`
 	Tip Tip `json:"tip,omitzero"`
+	// Local and Errant are as in State when it was closed. The times of local transactions say nothing of the master, so Until
+	// then is the time up to which the log is the master's.
+	Local  topology.GTIDSet `json:"local,omitzero"`
+	Errant topology.GTIDSet `json:"errant,omitzero"`
+	Until  time.Time        `json:"until,omitzero"`
 	// SHA256 is of Events as stored, hexadecimal.
 	SHA256 string `json:"sha256,omitempty"`
 
 	// Events are laid out as rows of a chunk: a raw format description, then events as closeEvent has them.
 	Events []byte `json:"-"`
+
+	encrypted bool // as it was read
 }
 
 // Run is the beginning of an unbroken part of the log: its very beginning, or the end of a gap.
@@ -70,6 +77,14 @@ type Tip struct {
 
 // whole returns all transactions up to the segment's end.
 func (s Segment) whole() topology.GTIDSet { return s.Previous.Union(s.GTIDs) }
+
+// until returns the time up to which the log is whole with this segment, zero if that is not known.
+func (s Segment) until() time.Time {
+	if !s.Local.Empty() {
+		return s.Until
+	}
+	return later(s.Last, s.Tip.Committed)
+}
 
 // SegmentID is what a segment's key says of it.
 type SegmentID struct {
@@ -185,6 +200,7 @@ func getSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, 
 	stored, err := store.Get(ctx, id.Key(product))
 	if err == nil {
 		s, err = decodeSegment(codec, stored.Body, events)
+		s.encrypted = bytes.HasPrefix(stored.Body, []byte(outlineMagic))
 	}
 	s.Timeline = max(s.Timeline, snapshot.FirstTimeline)
 	switch {

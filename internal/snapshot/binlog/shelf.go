@@ -124,7 +124,7 @@ func (s *shelf) first(ctx context.Context, ids []SegmentID, tooLate func(Segment
 
 // lost returns the transactions of a set, seen in a segment, that are no part of the timeline.
 func (s *shelf) lost(t snapshot.Timeline, in Segment, at time.Time, set topology.GTIDSet) topology.GTIDSet {
-	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: in.Epoch, At: at, UUID: in.UUID}, set)
+	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: in.Epoch, At: at, UUID: in.UUID}, set).Union(set.Common(in.Errant))
 	for _, r := range s.retractions {
 		if t.Number == snapshot.FirstTimeline && in.Seq < r.Before {
 			lost = lost.Union(set.Common(r.GTIDs))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -39,9 +40,13 @@ type ShipRequest struct {
 // Shipped is how far the binary log is in the store.
 type Shipped struct {
 	GTIDs topology.GTIDSet
-	// Until says that everything that the chain had at that time is there, as far as the server can tell, and that the store
-	// says so too. It is zero if that is not known.
-	Until time.Time
+	// Until says that everything that the master had at that time is there. It is zero if that is not known. Recorded is the
+	// same as far as the store says so: it follows at intervals while nothing is committed.
+	Until, Recorded time.Time
+	// Behind is as in State.
+	Behind string
+	// Unavailable is the error of a store that is being tried again.
+	Unavailable error
 	// Segments and Bytes were written by this Ship.
 	Segments int
 	Bytes    int64
@@ -62,11 +67,12 @@ func Ship(ctx context.Context, r ShipRequest) error {
 	if r.Lineage == nil {
 		r.Lineage = snapshot.Lineage{{Number: snapshot.FirstTimeline}}
 	}
-	s := &shipper{ShipRequest: r}
+	s := &shipper{ShipRequest: r, noteAfter: rarestNote * r.Every}
 	if err := s.resume(ctx); err != nil {
 		return fmt.Errorf("ship the binary log of %s: %w", r.Product, err)
 	}
 	err := r.Log.Follow(ctx, s.next.Previous, func(e Event) error { return s.event(ctx, e) }, func() error { return s.idle(ctx) })
+	s.leave(ctx)
 	return fmt.Errorf("ship the binary log of %s: %w", r.Product, err)
 }
 
@@ -81,6 +87,12 @@ type shipper struct {
 	commit  time.Time
 	shipped Shipped
 	asked   time.Time // when the server's state was asked for
+	// foreign is the last time of commit in next of a transaction that is not the server's own.
+	foreign time.Time
+	// note is the last that this shipper wrote, and pending one that is not written yet.
+	note, pending *caughtUp
+	// noteAfter is how far Until may run ahead of Recorded.
+	noteAfter time.Duration
 }
 
 // ErrForked says that the server lacks transactions that were shipped on the timeline. Place tells where it belongs.
@@ -106,7 +118,7 @@ func (s *shipper) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.next.UUID = state.UUID
+	s.next.UUID, s.shipped.Behind = state.UUID, state.Behind
 	if !found {
 		s.next.Previous = state.Executed
 		for _, start := range slices.Backward(s.Starts) {
@@ -157,10 +169,11 @@ func (s *shipper) goOn(ctx context.Context, from *shelf) (bool, error) {
 			s.next.Run = Run{Needs: last.Previous, Gap: last.Gap}
 		}
 		if note := from.notes[t.Number]; t.Number == s.next.Timeline {
-			s.next.Tip, s.shipped.Until = last.Tip, later(last.Last, last.Tip.Committed)
+			s.next.Tip, s.shipped.Until = last.Tip, last.until()
 			if s.next.Previous.Contains(note.GTIDs) {
 				s.shipped.Until = later(s.shipped.Until, note.At)
 			}
+			s.shipped.Recorded = s.shipped.Until
 		}
 		return true, nil
 	}
@@ -198,6 +211,9 @@ func (s *shipper) event(ctx context.Context, e Event) error {
 		if s.commit.After(s.next.Last) {
 			s.next.Last = s.commit
 		}
+		if s.current.OfServer(s.next.UUID).Empty() {
+			s.foreign = later(s.foreign, s.commit)
+		}
 	}
 	if len(s.next.Events) >= s.Bytes || !s.inside && s.Now().Sub(s.begun) >= s.Every {
 		return s.close(ctx)
@@ -224,15 +240,81 @@ func (s *shipper) idle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.next.Previous.Contains(state.Executed) && state.Fresh.After(s.shipped.Until) {
-		note := caughtUp{Timeline: s.next.Timeline, At: state.Fresh, GTIDs: s.next.Previous}
-		if err := putCaughtUp(ctx, s.Store, caughtUpKey(s.Product), note); err != nil {
+	s.shipped.Behind = state.Behind
+	if s.next.Previous.Contains(state.Executed) && (state.Fresh.After(s.shipped.Until) || state.Behind != "" && s.note == nil) {
+		note := caughtUp{Timeline: s.next.Timeline, At: later(state.Fresh, s.shipped.Until), GTIDs: s.next.Previous}
+		if err := s.insist(ctx, func() error { return s.record(ctx, note) }); err != nil {
 			return err
 		}
-		s.shipped.Until = state.Fresh
+		s.shipped.Until = note.At
 	}
 	s.report()
 	return nil
+}
+
+// rarestNote is the longest time between two notes, in multiples of Every.
+const rarestNote = 16
+
+// record writes a note if one is due. Each is a new version in a bucket with versions, so they get rarer while nothing is
+// committed. In between, the store must show that it answers and still has the last one.
+func (s *shipper) record(ctx context.Context, note caughtUp) error {
+	if s.note != nil && note.At.Sub(s.shipped.Recorded) < s.noteAfter {
+		stored, err := getCaughtUp(ctx, s.Store, caughtUpKey(s.Product))
+		if err != nil {
+			return err
+		}
+		if stored.At.Equal(s.note.At) {
+			s.pending = &note
+			return nil
+		}
+	}
+	if err := putCaughtUp(ctx, s.Store, caughtUpKey(s.Product), note); err != nil {
+		return err
+	}
+	s.note, s.pending, s.shipped.Recorded, s.noteAfter = &note, nil, note.At, min(2*s.noteAfter, rarestNote*s.Every)
+	return nil
+}
+
+// leaveWithin bounds the writing of the last note.
+const leaveWithin = 2 * time.Second
+
+// leave writes the note that is not due yet. Without it a restore loses nothing, and only refuses the last idle moments.
+func (s *shipper) leave(ctx context.Context) {
+	if s.pending != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWithin)
+		defer cancel()
+		_ = putCaughtUp(ctx, s.Store, caughtUpKey(s.Product), *s.pending)
+	}
+}
+
+// insist repeats a request while the store is unavailable. To begin again would list the whole log, at a store that asks for less.
+func (s *shipper) insist(ctx context.Context, request func() error) error {
+	for failures := 1; ; failures++ {
+		err := request()
+		if s.shipped.Unavailable = nil; !errors.Is(err, object.ErrUnavailable) || ctx.Err() != nil {
+			return err
+		}
+		s.shipped.Unavailable = err
+		s.report()
+		if !retry.Sleep(ctx, retry.Backoff{First: time.Second, Max: 5 * time.Second}.After(failures)) {
+			return err
+		}
+	}
+}
+
+// insisting repeats a Put with the same bytes. A segment that is encrypted again would differ from one whose answer was lost.
+type insisting struct {
+	object.Store
+	shipper *shipper
+}
+
+// Put implements object.Store.
+func (i insisting) Put(ctx context.Context, key string, body []byte, cond object.Condition) (etag string, err error) {
+	err = i.shipper.insist(ctx, func() (err error) {
+		etag, err = i.Store.Put(ctx, key, body, cond)
+		return err
+	})
+	return etag, err
 }
 
 // close writes the segment, which may end in the midst of a transaction: one may be
@@ -242,18 +324,40 @@ func (s *shipper) close(ctx context.Context) error {
 		s.next.Unfinished = s.current.String()
 	}
 	s.next.Closed = s.Now().UTC()
-	bytes, err := PutSegment(ctx, s.Store, s.Codec, s.next)
+	state, err := s.Log.State(ctx)
+	if err != nil {
+		return err
+	}
+	until := s.reached(state)
+	if s.next.Local, s.next.Errant = state.Local, state.Errant; !state.Local.Empty() {
+		s.next.Until = until
+	}
+	bytes, err := PutSegment(ctx, insisting{s.Store, s}, s.Codec, s.next)
 	if err != nil {
 		return err
 	}
 	s.shipped.Segments++
 	s.shipped.Bytes += bytes
-	s.shipped.Until = later(s.shipped.Until, s.next.Last)
+	if until.After(s.shipped.Until) {
+		s.shipped.Until, s.shipped.Recorded, s.pending = until, until, nil
+	}
+	s.shipped.Behind, s.foreign, s.noteAfter = state.Behind, time.Time{}, s.Every
 	s.next = Segment{Product: s.Product, SegmentID: s.next.SegmentID, UUID: s.next.UUID, Previous: s.next.whole(), Run: s.next.Run,
 		Tip: s.next.Tip, Events: s.next.Events[:0]}
 	s.next.Seq++
 	s.report()
 	return nil
+}
+
+// reached returns the time up to which the log is the master's, once the next segment is stored.
+func (s *shipper) reached(state State) time.Time {
+	switch {
+	case !state.Errant.Empty() || state.Quarantined:
+		return s.shipped.Until
+	case !state.Local.Common(s.next.GTIDs).Empty():
+		return later(s.shipped.Until, s.foreign)
+	}
+	return later(s.shipped.Until, s.next.Last)
 }
 
 func (s *shipper) report() {

@@ -3,12 +3,15 @@ package binlog
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -46,4 +49,82 @@ func TestEventsStayUnderTheFormatOfTheirFile(t *testing.T) {
 	})
 	require.NoError(t, err)
 	assert.Equal(t, []string{"8.0", "in 8.0", "8.4", "in 8.4"}, got)
+}
+
+// quiet is the log of a master that commits one transaction, and then nothing.
+type quiet struct{}
+
+var only = topology.GTIDSpan("aaaaaaaa-0000-0000-0000-000000000001", 1, 1)
+
+func (quiet) State(context.Context) (State, error) {
+	return State{Executed: only, Fresh: time.Now()}, nil
+}
+
+func (quiet) Follow(ctx context.Context, _ topology.GTIDSet, yield func(Event) error, idle func() error) error {
+	err := errors.Join(yield(Event{Raw: []byte("format"), Format: true}),
+		yield(Event{Raw: []byte("event"), Begins: true, Ends: true, GTID: only, Committed: time.Now()}))
+	for ; err == nil && ctx.Err() == nil; err = idle() {
+		time.Sleep(250 * time.Millisecond)
+	}
+	return errors.Join(err, ctx.Err())
+}
+
+// shipQuietly ships for an hour of the bubble's time, or until that fails.
+func shipQuietly(t *testing.T, store object.Store) (last Shipped, err error) {
+	codec, err := snapshot.NewCodec()
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	err = Ship(ctx, ShipRequest{Log: quiet{}, Store: store, Codec: codec, Product: "shop", Starts: []topology.GTIDSet{{}},
+		Epoch: func() uint64 { return 1 }, Report: func(s Shipped) { last = s }})
+	return last, err
+}
+
+func TestIdleServerGetsFewNotes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := objecttest.NewMemory()
+		last, _ := shipQuietly(t, store)
+		assert.Less(t, store.Writes(), 60)
+		assert.WithinDuration(t, time.Now(), last.Until, 6*time.Second)
+		note, err := getCaughtUp(t.Context(), store, caughtUpKey("shop"))
+		require.NoError(t, err)
+		assert.WithinDuration(t, last.Until, note.At, 0, "the last one is written at the end")
+	})
+}
+
+func TestIdleShipperNoticesRefusingStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, refuses, denied := objecttest.NewMemory(), time.Now().Add(10*time.Minute), errors.New("access denied")
+		store.Inject(func(context.Context, objecttest.Call) (f objecttest.Fault) {
+			if time.Now().After(refuses) {
+				f.Err = denied
+			}
+			return f
+		})
+		last, err := shipQuietly(t, store)
+		require.ErrorIs(t, err, denied)
+		assert.False(t, last.Until.After(refuses))
+	})
+}
+
+func TestShipperOutlastsSlowDownWithoutListing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, listings, refused := objecttest.NewMemory(), 0, map[string]int{}
+		store.Inject(func(_ context.Context, c objecttest.Call) (f objecttest.Fault) {
+			if c.Method == "list" && strings.HasPrefix(c.Key, SegmentPrefix("shop")) {
+				listings++
+			}
+			if c.Method == "put" && refused[c.Key] < 20 {
+				refused[c.Key]++
+				f = objecttest.Fault{Err: object.ErrUnavailable, Took: true}
+			}
+			return f
+		})
+		last, err := shipQuietly(t, store)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		assert.Equal(t, 1, listings)
+		assert.Equal(t, 1, last.Segments)
+		assert.Len(t, refused, 2, "the segment and the note")
+		assert.NoError(t, last.Unavailable)
+	})
 }

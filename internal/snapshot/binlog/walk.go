@@ -32,6 +32,8 @@ type transaction struct {
 	events    int
 	// suspect says that it did not survive a promotion, unless it is empty: a master fills such GTIDs with empty transactions.
 	suspect bool
+	// local says that the dump slave committed it, so that its time says nothing of what the master had.
+	local bool
 }
 
 // emptyEvents are the events of a transaction that changes nothing: its name, BEGIN and COMMIT.
@@ -146,7 +148,8 @@ func (w *walk) checkEnd() error {
 	case !missing.Empty() && w.FromTimeline != t.Number:
 		return fmt.Errorf("%w: timeline %d began with %s, and no segment has them", ErrHistory, t.Number, missing)
 	case !w.h.LeftOut.Common(w.ToGTIDs.Union(w.Before)).Empty():
-		return fmt.Errorf("%w: %s did not survive a promotion", ErrHistory, w.h.LeftOut.Common(w.ToGTIDs.Union(w.Before)))
+		return fmt.Errorf("%w: %s did not survive a promotion, or was written to the dump slave", ErrHistory,
+			w.h.LeftOut.Common(w.ToGTIDs.Union(w.Before)))
 	case !w.ToGTIDs.Empty() || !w.Before.Empty():
 		return fmt.Errorf("%w: timeline %d does not hold %s", ErrHistory, t.Number, w.ToGTIDs.Union(w.Before).Minus(w.met))
 	case w.ToTime.After(w.h.Until) && w.h.Until.IsZero():
@@ -254,20 +257,26 @@ func (w *walk) segment(s *shelf, segment Segment) error {
 func (w *walk) begin(s *shelf, segment Segment, e Event) error {
 	w.open = nil
 	t, late := w.Lineage[w.at], !w.ToTime.IsZero() && e.Committed.After(w.ToTime)
-	lost := !s.lost(t, segment, e.Committed, e.GTID).Empty()
+	lost, local := !s.lost(t, segment, e.Committed, e.GTID).Empty(), segment.Local.Contains(e.GTID)
 	switch {
 	case w.Lineage.Inherited(w.at, e.GTID).Empty():
-		if !lost {
+		if !lost && !local {
 			return w.beyondFork(late)
 		}
 	case w.From.Contains(e.GTID) || w.h.GTIDs.Contains(e.GTID):
-		w.h.Until = later(w.h.Until, e.Committed)
+		if !local {
+			w.h.Until = later(w.h.Until, e.Committed)
+		}
+		return nil
+	}
+	if late && local { // earlier transactions of the master may follow it, or be missing
+		w.met = w.met.Union(e.GTID)
 		return nil
 	}
 	if w.ended = late || e.GTID.Equal(w.Before); w.ended {
 		return errStop
 	}
-	w.open = &transaction{gtid: e.GTID, committed: e.Committed, began: len(w.h.steps) - 1, suspect: lost && !w.Diverged}
+	w.open = &transaction{gtid: e.GTID, committed: e.Committed, began: len(w.h.steps) - 1, suspect: lost && !w.Diverged, local: local}
 	return nil
 }
 
@@ -299,7 +308,9 @@ func (w *walk) end() error {
 		return nil
 	}
 	h.GTIDs, h.Last, h.Abandoned = h.GTIDs.Union(t.gtid), later(h.Last, t.committed), 0
-	h.Until = later(h.Until, t.committed)
+	if !t.local {
+		h.Until = later(h.Until, t.committed)
+	}
 	h.steps[t.began].begins = h.steps[t.began].begins.Union(t.gtid)
 	for i := t.began + 1; i < len(h.steps); i++ {
 		h.steps[i].continues = t.gtid

@@ -73,7 +73,7 @@ var arrows = map[string][]string{
 	"mysql/load": {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
 		"mysql/variables"},
 	"mysql/changes": {"topology", "snapshot", "snapshot/binlog", "mysql", "mysql/conn", "mysql/jsondoc",
-		"mysql/variables", "mysql/sqltext", "mysql/event"},
+		"mysql/variables", "mysql/sqltext", "mysql/event", "mysql/errant"},
 	"mysql/scratch": {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext",
 		"mysql/variables", "mysql/local", "deploy", "host/capacity", "host/owned"},
 	"mysql/checksum": {"topology", "verify", "mysql", "mysql/conn", "mysql/sqltext"},

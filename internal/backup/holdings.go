@@ -1,0 +1,143 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+)
+
+// Holdings are the snapshots and the binary log in the stores of a product. They tell to which moments it can be restored.
+type Holdings struct {
+	// line is the history that a restore follows unless it is told otherwise; nil if that is not known.
+	line      snapshot.Lineage
+	snapshots []snapshot.StoredSnapshot // the oldest first
+	logs      map[string]binlog.Extent  // by store
+	// unknown is the first reason why they are incomplete.
+	unknown string
+}
+
+// ReadHoldings adds the stores' binary log to what Repository.List has returned.
+func ReadHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.StoredSnapshot, unread []error) Holdings {
+	return readHoldings(ctx, r, held, unread, binlog.ExtentIn)
+}
+
+type extentReader func(context.Context, *snapshot.Repository, snapshot.NamedStore, snapshot.Lineage) (binlog.Extent, error)
+
+func readHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.StoredSnapshot, unread []error, read extentReader) Holdings {
+	h := Holdings{snapshots: held, logs: map[string]binlog.Extent{}}
+	line, err := r.Lineage(ctx, 0)
+	if err == nil && line.Last().Doubt != "" && line.Last().Parent != 0 {
+		line, err = r.Lineage(ctx, line.Last().Parent)
+	}
+	if err != nil {
+		h.unknown = "the timelines cannot be read"
+		return h
+	}
+	if h.line = line; len(unread) > 0 {
+		h.unknown = "not all snapshots can be read"
+	}
+	for _, p := range r.Places {
+		if log, err := read(ctx, r, p, line); err != nil {
+			h.unknown = cmp.Or(h.unknown, "the binary log in store "+p.Name+" cannot be read")
+		} else {
+			h.logs[p.Name] = log
+		}
+	}
+	return h
+}
+
+// Reach returns the latest moment that a restore from a snapshot reaches. It is zero for one that no restore begins with unasked.
+func (h Holdings) Reach(m snapshot.Manifest) time.Time {
+	if h.line == nil || h.line.Last().Doubt != "" || m.Damage != "" || !m.Diverged.Empty() || !h.line.Holds(m) {
+		return time.Time{}
+	}
+	has, until := m.GTIDs, m.Point
+	for grown := true; grown; {
+		grown = false
+		for _, log := range h.logs {
+			for _, span := range log.Spans {
+				if !has.Contains(span.From) || m.Started.Before(log.Damaged) {
+					continue
+				}
+				if until = latest(until, span.Until); !has.Contains(span.To) {
+					has, grown = has.Union(span.To), true
+				}
+			}
+		}
+	}
+	return until
+}
+
+// mostWindows bounds the windows that are named.
+const mostWindows = 4
+
+// Restorable is the answer that status, the panel and "backup ls" give.
+func (h Holdings) Restorable() wire.Restorable {
+	r := wire.Restorable{Encryption: h.encryption(), Windows: []wire.Window{}, Unknown: h.unknown}
+	for _, log := range h.logs {
+		if log.Untold {
+			r.Unknown = cmp.Or(r.Unknown, "a part of the binary log is damaged, or older than release 0.3.0")
+		}
+	}
+	for _, m := range h.snapshots {
+		until := h.Reach(m.Manifest)
+		if until.IsZero() || m.Physical { // not every restore can use a physical base
+			continue
+		}
+		r.Oldest, r.Newest = cmp.Or(r.Oldest, m.Point), m.Point
+		switch last := len(r.Windows) - 1; {
+		case last >= 0 && !m.Point.After(r.Windows[last].To):
+			r.Windows[last].To = latest(until, r.Windows[last].To)
+		case until.After(m.Point):
+			r.Windows = append(r.Windows, wire.Window{From: m.Point, To: until})
+		default:
+			r.Snapshots++
+		}
+	}
+	r.EarlierWindows = max(0, len(r.Windows)-mostWindows)
+	r.Windows = r.Windows[r.EarlierWindows:]
+	return r
+}
+
+// encryption counts every stored snapshot, for one that cannot be restored still shows its rows.
+func (h Holdings) encryption() wire.EncryptedPart {
+	var encrypted, plain bool
+	for _, m := range h.snapshots {
+		encrypted, plain = encrypted || m.Encrypted, plain || !m.Encrypted
+	}
+	for _, log := range h.logs {
+		encrypted, plain = encrypted || log.Encrypted, plain || log.Plain
+	}
+	switch {
+	case encrypted && plain:
+		return wire.PartlyEncrypted
+	case plain:
+		return wire.NotEncrypted
+	case encrypted && h.unknown == "":
+		return wire.Encrypted
+	}
+	return wire.EncryptionUnknown
+}
+
+// with returns the holdings and what a store's shipper has added since they were read.
+func (h Holdings) with(store string, shipped Shipped) Holdings {
+	log, listed := h.logs[store]
+	if !listed || shipped.Timeline.Number != h.line.Last().Number {
+		return h
+	}
+	added := binlog.Span{From: shipped.Run.Needs, To: shipped.GTIDs, Until: shipped.Recorded}
+	for _, span := range log.Spans { // the run may have begun with segments that have expired
+		added.From = added.From.Union(span.From)
+	}
+	log.Spans = append(slices.Clip(log.Spans), added)
+	log.Encrypted, log.Plain = log.Encrypted || shipped.Encrypted, log.Plain || !shipped.Encrypted
+	h.logs = maps.Clone(h.logs)
+	h.logs[store] = log
+	return h
+}

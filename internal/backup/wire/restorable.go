@@ -1,0 +1,112 @@
+package wire
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+)
+
+// Restorable says to which moments a product can be restored, and whether its backups are encrypted.
+type Restorable struct {
+	Encryption EncryptedPart `json:"encryption"`
+	// Windows are the latest periods of which every moment can be restored, the oldest first. EarlierWindows counts those before.
+	Windows        []Window `json:"windows"`
+	EarlierWindows int      `json:"earlierWindows,omitempty"`
+	// Snapshots counts the sound snapshots outside the windows. Oldest and Newest are the moments of the first and the last sound one.
+	Snapshots int       `json:"snapshots"`
+	Oldest    time.Time `json:"oldest,omitzero"`
+	Newest    time.Time `json:"newest,omitzero"`
+	// Unknown says what could not be examined, so that more may be restorable.
+	Unknown string `json:"unknown,omitempty"`
+	// Behind says what keeps the dump slave from having the master's data. Only a dump service knows.
+	Behind string `json:"behind,omitempty"`
+}
+
+// Window is a period of which every moment can be restored.
+type Window struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+}
+
+// EncryptedPart says which of the stored snapshots and segments are encrypted.
+type EncryptedPart string
+
+// The values of EncryptedPart.
+const (
+	EncryptionUnknown EncryptedPart = "unknown"
+	Encrypted         EncryptedPart = "all"
+	PartlyEncrypted   EncryptedPart = "some"
+	NotEncrypted      EncryptedPart = "none"
+)
+
+// EncryptionText is a clause for people. r is nil for a dump service of an earlier release.
+func (r *Restorable) EncryptionText() string {
+	switch {
+	case r == nil:
+	case r.Encryption == Encrypted:
+		return "encrypted"
+	case r.Encryption == PartlyEncrypted:
+		return "only partly encrypted"
+	case r.Encryption == NotEncrypted:
+		return "not encrypted"
+	}
+	return "encryption unknown"
+}
+
+// RangeText is a clause for people on the moments that a restore can reach. r is nil for a dump service of an earlier release.
+func (r *Restorable) RangeText() string {
+	if r == nil {
+		return "the range of a restore is unknown: this release of the dump service does not report it"
+	}
+	const layout = "2006-01-02 15:04:05Z"
+	var periods, ways []string
+	for _, w := range r.Windows {
+		if from := w.From.Add(time.Second - 1).Truncate(time.Second); !from.After(w.To) { // both printed times can be restored
+			w.From = from
+		}
+		periods = append(periods, "from "+w.From.UTC().Format(layout)+" to "+w.To.UTC().Format(layout))
+	}
+	if r.EarlierWindows > 0 {
+		periods = append(periods, fmt.Sprintf("in earlier periods (%d)", r.EarlierWindows))
+	}
+	if len(periods) > 0 {
+		ways = append(ways, "any moment "+strings.Join(periods, " and "))
+	}
+	switch oldest := r.Oldest.UTC().Format(layout); {
+	case r.Snapshots == 0:
+	case len(periods) > 0:
+		ways = append(ways, fmt.Sprintf("single snapshots (%d), back to %s", r.Snapshots, oldest))
+	default:
+		ways = append(ways, fmt.Sprintf("single snapshots only (%d), from %s to %s", r.Snapshots, oldest, r.Newest.UTC().Format(layout)))
+	}
+	text := "a restore can reach " + strings.Join(ways, ", and ")
+	switch {
+	case len(ways) == 0 && r.Unknown != "":
+		return "the range of a restore is unknown: " + r.Unknown
+	case len(ways) == 0:
+		return "no snapshot of the master's history can be restored"
+	case r.Unknown != "":
+		return text + "; the rest is unknown: " + r.Unknown
+	}
+	return text
+}
+
+// AddTo adds it to the query of a report, for the same reason as Schedule.Query.
+func (r Restorable) AddTo(query url.Values) {
+	text, _ := json.Marshal(r) // fails only for a year beyond 9999, and then the leader refuses the empty text
+	query.Set("restorable", string(text))
+}
+
+// ParseRestorable is the inverse of Restorable.AddTo. It returns nil for a query without that parameter.
+func ParseRestorable(query url.Values) (*Restorable, error) {
+	if !query.Has("restorable") {
+		return nil, nil
+	}
+	var r Restorable
+	if err := json.Unmarshal([]byte(query.Get("restorable")), &r); err != nil {
+		return nil, fmt.Errorf("restorable: %w", err)
+	}
+	return &r, nil
+}

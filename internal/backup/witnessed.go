@@ -1,0 +1,110 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// witnessedSource is a snapshot.Source whose points are held against the master.
+type witnessedSource struct {
+	snapshot.Source
+	// log is witnessed, and before are the snapshots of the timeline, the oldest first.
+	log    binlog.Log
+	before []snapshot.Manifest
+	// errant is what the server alone had at the last look.
+	errant topology.GTIDSet
+}
+
+func (c *Runner) witnessed(t TakeOptions, before []snapshot.Manifest) *witnessedSource {
+	chain := t.Latest
+	if chain == nil {
+		chain = func() binlog.Chain { return t.Chain }
+	}
+	return &witnessedSource{Source: c.Source, log: c.placing.witness.Log(c.Log, chain), before: before}
+}
+
+// Open implements snapshot.Source.
+func (s *witnessedSource) Open(ctx context.Context, workers int) (snapshot.Point, error) {
+	point, err := s.Source.Open(ctx, workers)
+	if err != nil {
+		return nil, err
+	}
+	stale, err := s.staleness(ctx, point.About())
+	if err != nil {
+		return nil, errors.Join(err, point.Close())
+	}
+	return witnessedPoint{point, stale}, nil
+}
+
+// slightlyStale is the age up to which data counts as current although the server cannot prove that.
+const slightlyStale = 2 * time.Second
+
+// staleness says how old a point is by the master's time; nil if it is current.
+func (s *witnessedSource) staleness(ctx context.Context, about snapshot.About) (*snapshot.Staleness, error) {
+	server, err := s.log.State(ctx)
+	if s.errant = server.Errant; err != nil || server.Behind == "" && about.Stale == nil {
+		return nil, err
+	}
+	stale := *cmp.Or(about.Stale, &snapshot.Staleness{Why: server.Behind})
+	if server.Behind != "" && server.Fresh.IsZero() && !server.Disconnected {
+		stale.Current = time.Time{} // the last heartbeat may be that of a source which was behind itself
+	}
+	added := about.GTIDs
+	for _, m := range slices.Backward(s.before) {
+		if about.GTIDs.Contains(m.GTIDs) {
+			added, stale.Current = added.Minus(m.GTIDs), latest(stale.Current, m.Point.Add(time.Millisecond))
+			break
+		}
+	}
+	added = added.Minus(server.Local)
+	committed, err := binlog.LastCommit(ctx, s.log, server.Executed, added)
+	switch stale.Current = latest(stale.Current, committed); {
+	case err != nil:
+		return nil, err
+	case committed.IsZero() && !added.Empty(): // the Point must not be before a transaction of the snapshot
+		return cmp.Or(about.Stale, &snapshot.Staleness{Why: server.Behind}), nil
+	case about.Stale == nil && about.At.Sub(stale.Current) < slightlyStale:
+		return nil, nil
+	}
+	return &stale, nil
+}
+
+// errantIn returns the transactions of a point that no master has. The point of a physical base is not opened here, so it looks again.
+func (s *witnessedSource) errantIn(ctx context.Context, point snapshot.About, physical bool) topology.GTIDSet {
+	if physical {
+		server, err := s.log.State(ctx)
+		if s.errant = server.Errant; err != nil { // nobody vouches for what the server has committed since the last snapshot
+			s.errant = point.GTIDs.OfServer(point.UUID)
+			for _, m := range s.before {
+				s.errant = s.errant.Minus(m.GTIDs.Minus(m.Diverged))
+			}
+		}
+	}
+	return s.errant.Common(point.GTIDs)
+}
+
+type witnessedPoint struct {
+	snapshot.Point
+	stale *snapshot.Staleness
+}
+
+// About implements snapshot.Point.
+func (p witnessedPoint) About() snapshot.About {
+	about := p.Point.About()
+	about.Stale = p.stale
+	return about
+}
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,48 @@
+package changes
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+
+	"github.com/failoverd/failoverd/internal/mysql/errant"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+var _ binlog.Inspector = (*Reader)(nil)
+
+// Change implements binlog.Inspector, with the judgement that the watchers make of errant transactions.
+func (r *Reader) Change(ctx context.Context, set topology.GTIDSet) (string, error) {
+	return errant.Change(ctx, inspected{r}, set)
+}
+
+// inspected is an errant.Engines that needs only the account of the dump service.
+type inspected struct{ reader *Reader }
+
+// Look implements errant.Source.
+func (i inspected) Look(ctx context.Context) (topology.Facts, error) {
+	s, err := i.reader.State(ctx)
+	return topology.Facts{UUID: s.UUID, Executed: s.Executed, Purged: s.Purged}, err
+}
+
+// ReadBinlog implements errant.Source.
+func (i inspected) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func([]byte) (bool, error)) error {
+	return i.reader.config.ReadBinlog(ctx, without, yield, func() (bool, error) { return false, nil })
+}
+
+// Columns implements errant.Source. errant.Change decodes no rows.
+func (inspected) Columns(context.Context, string, string) ([]errant.Column, error) { return nil, nil }
+
+// Engine implements errant.Engines.
+func (i inspected) Engine(ctx context.Context, schema, table string) (engine string, err error) {
+	db, err := open(i.reader.config)
+	if err != nil {
+		return "", err
+	}
+	defer db.Close()
+	if err = db.QueryRowContext(ctx, engineSQL, schema, table).Scan(&engine); errors.Is(err, sql.ErrNoRows) {
+		return "", nil
+	}
+	return engine, err
+}

@@ -1,0 +1,111 @@
+package binlog
+
+import (
+	"context"
+	"errors"
+	"sort"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Span is an unbroken part of a store's log. It brings a server that has From to To, which is all that the master had at Until.
+type Span struct {
+	From, To topology.GTIDSet
+	Until    time.Time
+}
+
+// Extent is what a store holds of a lineage's log, judged by its listing and a few headers. Only a scrub finds damage in between.
+type Extent struct {
+	Spans []Span
+	// Encrypted and Plain say that such segments were met.
+	Encrypted, Plain bool
+	// Untold says that there are segments which do not tell where their gaps are: those of releases before 0.3.0, and unreadable ones.
+	Untold bool
+	// Damaged is when a scrub last found damage in it, zero if none did. It then serves only snapshots that began later.
+	Damaged time.Time
+}
+
+// ExtentIn lists the log of one store.
+func ExtentIn(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, line snapshot.Lineage) (Extent, error) {
+	s, err := openShelf(ctx, r, p, line)
+	if err != nil {
+		return Extent{}, inStore(p.Name, err)
+	}
+	m := &measuring{shelf: s, line: line, headers: map[SegmentID]Segment{}}
+	for at, t := range line {
+		for ids := s.of(t.Number); len(ids) > 0 && m.failure == nil; {
+			ids = ids[m.span(ctx, at, ids):]
+		}
+		if note := s.notes[t.Number]; !note.At.IsZero() && m.inherits(at, note.GTIDs) {
+			m.Spans = append(m.Spans, Span{From: note.GTIDs, To: note.GTIDs, Until: note.At})
+		}
+	}
+	if m.failure != nil {
+		return Extent{}, inStore(p.Name, m.failure)
+	}
+	return m.Extent, nil
+}
+
+type measuring struct {
+	Extent
+	shelf   *shelf
+	line    snapshot.Lineage
+	headers map[SegmentID]Segment
+	failure error
+}
+
+// header returns the zero value for a segment that cannot be read.
+func (m *measuring) header(ctx context.Context, id SegmentID) Segment {
+	header, known := m.headers[id]
+	if known || m.failure != nil {
+		return header
+	}
+	header, err := m.shelf.header(ctx, id)
+	switch {
+	case err == nil && !header.Closed.IsZero():
+		m.Encrypted, m.Plain = m.Encrypted || header.encrypted, m.Plain || !header.encrypted
+	case errors.Is(err, snapshot.ErrSealed):
+		m.Encrypted = true
+	case err != nil && !unreadable(err):
+		m.failure = err
+	}
+	m.headers[id] = header
+	return header
+}
+
+func (m *measuring) inherits(at int, set topology.GTIDSet) bool {
+	return m.line.Inherited(at, set).Equal(set)
+}
+
+// span notes the span that begins with the first of ids, and returns how many segments it has dealt with.
+func (m *measuring) span(ctx context.Context, at int, ids []SegmentID) int {
+	count := func(in int, belongs func(Segment) bool) int {
+		return sort.Search(in, func(i int) bool { return !belongs(m.header(ctx, ids[i])) })
+	}
+	first := m.header(ctx, ids[0])
+	if first.Closed.IsZero() {
+		m.Untold = true
+		return max(1, count(len(ids), func(s Segment) bool { return s.Closed.IsZero() }))
+	}
+	numbered := sort.Search(len(ids), func(i int) bool { return ids[i].Seq != ids[0].Seq+uint64(i) })
+	n := max(1, count(numbered, func(s Segment) bool { return !s.Closed.IsZero() && s.Run.Needs.Equal(first.Run.Needs) }))
+	span := Span{From: first.Previous, To: m.line.Inherited(at, m.header(ctx, ids[n-1]).whole())}
+	if first.Continues {
+		span.From = first.whole()
+	}
+	kept := n
+	if !m.inherits(at, m.header(ctx, ids[n-1]).whole()) {
+		kept = count(n, func(s Segment) bool { return m.inherits(at, s.whole()) })
+	}
+	if kept > 0 {
+		span.Until = m.header(ctx, ids[kept-1]).until()
+	}
+	if kept == n && n < numbered { // the mark of the gap after it
+		span.Until = later(span.Until, m.header(ctx, ids[n]).Run.Until)
+	}
+	span.From = m.line.Inherited(at, span.From)
+	m.Spans = append(m.Spans, span)
+	return n
+}

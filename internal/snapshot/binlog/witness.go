@@ -1,0 +1,216 @@
+package binlog
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Witness holds the server that is backed up against its master. It tells until when the server's data is the master's, and
+// which transactions only the server has. One Witness serves all shippers and snapshots of a server.
+type Witness struct {
+	mu       sync.Mutex
+	past     Past
+	standing standing
+}
+
+// Past is what the stores hold of the current timeline.
+type Past struct {
+	// Servers are the UUIDs of those that it was last taken from.
+	Servers []string
+	// GTIDs include Errant. Tip is the transaction that was shipped last.
+	GTIDs, Errant, Tip topology.GTIDSet
+}
+
+// Inspector is a Log that can tell what transactions did.
+type Inspector interface {
+	// Change names the first transaction of the set that may have changed rows or definitions; empty when none has.
+	Change(ctx context.Context, set topology.GTIDSet) (string, error)
+}
+
+// Recall gives the witness what it begins with when it meets a server for the first time.
+func (w *Witness) Recall(past Past) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.past = past
+}
+
+// Log returns the server's log with a State that is held against the master.
+func (w *Witness) Log(server Log, chain func() Chain) Log { return witnessed{server, w, chain} }
+
+type witnessed struct {
+	Log
+	witness *Witness
+	chain   func() Chain
+}
+
+// State implements Log.
+func (l witnessed) State(ctx context.Context) (State, error) {
+	w := l.witness
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	server, err := l.Log.State(ctx)
+	if err != nil {
+		return server, err
+	}
+	if w.standing.uuid != server.UUID {
+		w.standing = recalled(w.past, server)
+	}
+	now, chain := time.Now(), l.chain().asOf(time.Now().Add(-answerHolds))
+	if w.standing.disputed(server, chain) {
+		chain = l.nextAnswer(ctx, now)
+	}
+	next := w.standing.after(server, chain)
+	if inspector, can := l.Log.(Inspector); can && !w.standing.errant.Contains(next.errant) {
+		found := next.errant.Minus(w.standing.errant)
+		change, err := inspector.Change(ctx, found)
+		if err != nil {
+			return server, err
+		}
+		if change == "" {
+			next.errant, next.harmless = next.errant.Minus(found), next.harmless.Union(found)
+		}
+	}
+	w.standing = next
+	server.Local, server.Errant, server.Quarantined = next.local, next.errant, chain.Quarantined
+	server.Fresh, server.Behind = next.freshness(server, chain, now.UTC())
+	return server, nil
+}
+
+// answerHolds is for how long the leader's word on the master counts. The leader is asked once a second.
+const answerHolds = 5 * time.Second
+
+// nextAnswer waits for what the leader says after a moment: the server may just have been promoted.
+func (l witnessed) nextAnswer(ctx context.Context, moment time.Time) Chain {
+	for {
+		chain := l.chain()
+		if chain.Asked.After(moment) || time.Since(moment) > answerHolds || !retry.Sleep(ctx, 50*time.Millisecond) {
+			return chain.asOf(moment)
+		}
+	}
+}
+
+// asOf returns the chain without its Master if the leader was last asked before a moment.
+func (c Chain) asOf(moment time.Time) Chain {
+	if c.Asked.Before(moment) {
+		c.Master = nil
+	}
+	return c
+}
+
+// standing is what is known of a server's part in replication.
+type standing struct {
+	uuid string
+	// replica says that it is not the master. linked says that it was seen with a link since it last was.
+	replica, linked bool
+	// reigning says that the last transactions that are known of it are its own as the master: more of them may follow.
+	reigning bool
+	// known are its own transactions that were judged. local are those that no master committed, each errant or harmless.
+	known, local, errant, harmless topology.GTIDSet
+}
+
+// recalled returns the standing of a server by the stores. What a server holds when it is first backed up is taken for the master's.
+func recalled(past Past, server State) standing {
+	s := standing{uuid: server.UUID, known: past.GTIDs.OfServer(server.UUID), local: past.Errant, errant: past.Errant}
+	if !slices.Contains(past.Servers, server.UUID) {
+		s.known = server.own()
+		s.reigning = !s.known.Empty()
+	} else if past.Tip.Empty() {
+		s.reigning = !s.known.Minus(past.Errant).Empty()
+	} else {
+		s.reigning = !past.Tip.OfServer(server.UUID).Minus(past.Errant).Empty()
+	}
+	return s
+}
+
+// looksLikeReplica judges by the server alone. One that has stopped receiving and takes writes was promoted by hand.
+func (s standing) looksLikeReplica(server State) bool {
+	switch {
+	case server.linked() && !server.Disconnected:
+		return true
+	case server.linked() || s.linked:
+		return !server.Writable || s.known.Contains(server.own())
+	}
+	return server.SuperReadOnly && !s.reigning && !server.Executed.Equal(server.own())
+}
+
+// disputed reports whether the server seems to have become the master, or to have written, while the leader names another master.
+func (s standing) disputed(server State, chain Chain) bool {
+	return chain.Master != nil && chain.Master.UUID != server.UUID &&
+		(!s.looksLikeReplica(server) || !s.known.Union(chain.Master.Executed).Contains(server.own()))
+}
+
+// after returns the standing after a look at the server.
+func (s standing) after(server State, chain Chain) standing {
+	own, master := server.own(), chain.Master
+	next := standing{uuid: s.uuid, replica: true, linked: s.linked || server.linked(), known: own, harmless: s.harmless.Common(own)}
+	switch {
+	case master != nil && master.UUID != server.UUID:
+		next.errant = own.Minus(master.Executed).Union(master.Lacks)
+	case master != nil && !server.linked() || !s.looksLikeReplica(server):
+		return standing{uuid: s.uuid, reigning: !own.Empty(), known: own}
+	case !s.reigning:
+		next.errant = s.errant.Union(own.Minus(s.known))
+	}
+	next.local = s.local.Union(next.errant).Common(server.Executed)
+	next.errant = next.errant.Common(server.Executed).Minus(next.harmless).Minus(chain.Empty)
+	return next
+}
+
+// freshness returns the values of State.Fresh and State.Behind.
+func (s standing) freshness(server State, chain Chain, now time.Time) (fresh time.Time, behind string) {
+	master := chain.Master
+	switch {
+	case !s.replica:
+		return now, ""
+	case !s.errant.Empty():
+		return fresh, "it has transactions that the master has not (" + s.errant.String() + "): rebuild it"
+	case chain.Quarantined:
+		return fresh, "it is quarantined"
+	case !server.linked():
+		return fresh, "it has no replication link (CHANGE REPLICATION SOURCE TO makes one)"
+	case server.Disconnected:
+		return fresh, "it is not connected to its source (SHOW REPLICA STATUS says why)"
+	case server.Behind != "":
+		return fresh, server.Behind
+	case master == nil && !server.Relayed || master != nil && master.UUID == server.Master:
+		return server.Fresh, ""
+	case master != nil && server.Executed.Contains(master.Executed):
+		return master.At, ""
+	}
+	return fresh, "its source is not known to be the master, and may lack the master's latest transactions"
+}
+
+// LastCommit returns when the latest transaction of a set was committed. It returns zero if the set is empty, or the server's log no
+// longer tells.
+func LastCommit(ctx context.Context, log Log, executed, set topology.GTIDSet) (at time.Time, err error) {
+	for _, uuid := range set.Servers() { // a server commits in the order of its GTIDs
+		if last := set.Last(uuid); last > 1 {
+			set = set.Minus(topology.GTIDSpan(uuid, 1, last-1))
+		}
+	}
+	if set.Empty() {
+		return at, nil
+	}
+	err = log.Follow(ctx, executed.Minus(set), func(e Event) error {
+		if e.Begins && set.Contains(e.GTID) {
+			at, set = later(at, e.Committed), set.Minus(e.GTID)
+		}
+		if set.Empty() {
+			return errStop
+		}
+		return nil
+	}, func() error { return ErrPurged })
+	switch {
+	case errors.Is(err, errStop):
+		return at, nil
+	case errors.Is(err, ErrPurged):
+		err = nil
+	}
+	return time.Time{}, err
+}
