@@ -160,7 +160,8 @@ func (c *catalog) readReplaced(ctx context.Context, cn *sql.Conn, job restore.Jo
 	}
 	for _, query := range bodiesSQL {
 		var o snapshot.Object
-		if err := conn.EachRow(ctx, cn, query, []any{&o.Kind, &o.Database, &o.Name, &o.Create}, func() { c.bodies = append(c.bodies, o) }); err != nil {
+		into := []any{&o.Kind, &o.Database, &o.Name, &o.Create}
+		if err := conn.EachRow(ctx, cn, query, into, func() { c.bodies = append(c.bodies, o) }); err != nil {
 			return err
 		}
 	}

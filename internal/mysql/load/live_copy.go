@@ -80,7 +80,8 @@ func (p *planner) copyObjects() {
 func tokensOf(o snapshot.Object) (tokens []sqltext.Token, certain bool) {
 	modes := strings.Split(o.SQLMode, ",")
 	return sqltext.Tokens(o.Create, sqltext.Mode{ANSIQuotes: slices.Contains(modes, "ANSI_QUOTES"),
-		NoBackslashEscapes: slices.Contains(modes, "NO_BACKSLASH_ESCAPES"), OtherCharset: o.Charset != "" && !strings.HasPrefix(o.Charset, "utf8")})
+		NoBackslashEscapes: slices.Contains(modes, "NO_BACKSLASH_ESCAPES"),
+		OtherCharset:       o.Charset != "" && !strings.HasPrefix(o.Charset, "utf8")})
 }
 
 // dotted is two names with a dot between them: a database and its member, or a table and its column.

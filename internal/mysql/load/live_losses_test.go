@@ -91,7 +91,8 @@ func TestUndoFindsForeignKeysThatNoLongerFitBeforehand(t *testing.T) {
 	require.ErrorContains(t, err, "a.orders has no index on code")
 	assert.Equal(t, before, words(t, u.Server, executedSQL))
 
-	do(t, u.Server, "ALTER TABLE a.item DROP FOREIGN KEY fk, DROP FOREIGN KEY by_code, MODIFY o BIGINT", "ALTER TABLE a.orders MODIFY id BIGINT",
+	do(t, u.Server, "ALTER TABLE a.item DROP FOREIGN KEY fk, DROP FOREIGN KEY by_code, MODIFY o BIGINT",
+		"ALTER TABLE a.orders MODIFY id BIGINT",
 		"ALTER TABLE a.item ADD CONSTRAINT fk FOREIGN KEY (o) REFERENCES a.orders (id)")
 	_, err = u.restore(t.Context(), orders(true))
 	require.ErrorContains(t, err, "a.item.o is bigint and a.orders.id is int")

@@ -272,7 +272,8 @@ func (p *planner) retire() {
 			if parent, replaced := p.successor[k.Parent]; replaced {
 				k.Parent = parent
 			}
-			then := slices.DeleteFunc(foreignKeys(k.Child, p.restored[k.Child]), func(b foreignKey) bool { return !slices.Equal(b.Columns, k.Columns) })
+			then := slices.DeleteFunc(foreignKeys(k.Child, p.restored[k.Child]),
+				func(b foreignKey) bool { return !slices.Equal(b.Columns, k.Columns) })
 			if len(then) == 0 {
 				p.note(fmt.Sprintf("%s loses the foreign key %s, which it did not have at the restored point", k.Child, k.Name), k.add())
 			} else if !slices.ContainsFunc(then, k.actsAs) {

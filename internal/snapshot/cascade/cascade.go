@@ -23,7 +23,8 @@ func KeysOf(table snapshot.TableID, create string) (keys []Key) {
 	found, _ := sqltext.ForeignKeys(create) // the server's own text is never unclear
 	for _, k := range found {
 		keys = append(keys, Key{Name: k.Name, Child: table, Columns: k.Columns, ParentColumns: k.ParentColumns,
-			Parent: snapshot.TableID{Database: cmp.Or(k.ParentDatabase, table.Database), Name: k.Parent}, OnDelete: k.OnDelete, OnUpdate: k.OnUpdate})
+			Parent:   snapshot.TableID{Database: cmp.Or(k.ParentDatabase, table.Database), Name: k.Parent},
+			OnDelete: k.OnDelete, OnUpdate: k.OnUpdate})
 	}
 	return keys
 }

@@ -22,7 +22,8 @@ func TestTablesFromATemporaryServerAreEncryptedAgain(t *testing.T) {
 func TestAReplayOfATableNeedsItsAncestorsAlone(t *testing.T) {
 	tables := []snapshot.Table{
 		{Database: "a", Name: "item", Create: "FOREIGN KEY (`o`) REFERENCES `orders` (`id`))"},
-		{Database: "a", Name: "orders", Create: "FOREIGN KEY (`c`) REFERENCES `b`.`cust``omer` (`id`), FOREIGN KEY (`u`) REFERENCES `orders` (`id`))"},
+		{Database: "a", Name: "orders", Create: "FOREIGN KEY (`c`) REFERENCES `b`.`cust``omer` (`id`), " +
+			"FOREIGN KEY (`u`) REFERENCES `orders` (`id`))"},
 		{Database: "a", Name: "land"},
 		{Database: "b", Name: "cust`omer", Create: "FOREIGN KEY (`l`) REFERENCES `land` (`id`) ON DELETE CASCADE)"},
 		{Database: "b", Name: "land"},

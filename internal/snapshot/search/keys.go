@@ -71,7 +71,8 @@ func (k Keys) redefine(c Change) {
 			return key.Child == id || c.Kind == Rename && key.Parent == id || c.Table == "" && key.Child.Database == id.Database
 		}
 		// The name of a key is not known if its statement left it to the server.
-		return key.Child == id && slices.ContainsFunc(dropped, func(name string) bool { return key.Name == "" || strings.EqualFold(name, key.Name) })
+		return key.Child == id && slices.ContainsFunc(dropped,
+			func(name string) bool { return key.Name == "" || strings.EqualFold(name, key.Name) })
 	}
 	for parent, keys := range k.graph {
 		k.graph[parent] = slices.DeleteFunc(keys, gone)
