@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -17,9 +18,9 @@ var _ binlog.Log = (*Reader)(nil)
 
 // Follow implements binlog.Log.
 func (r *Reader) Follow(ctx context.Context, without topology.GTIDSet, yield func(binlog.Event) error, idle func() error) error {
-	var stream transactions
+	var stream event.Transactions
 	err := r.config.ReadBinlog(ctx, without, func(raw []byte) (bool, error) {
-		step, err := stream.event(raw)
+		step, err := stream.Next(raw)
 		if err != nil {
 			return false, err
 		}
