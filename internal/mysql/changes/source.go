@@ -115,10 +115,10 @@ func (s *session) HandleQuery(query string) (*gomysql.Result, error) {
 	if !strings.HasPrefix(upper, "SELECT ") {
 		return nil, nil // SET of what the replica wants, which is given in any case
 	}
-	var value any = ""
+	var value string
 	switch {
 	case strings.Contains(upper, "UNIX_TIMESTAMP"):
-		value = time.Now().Unix()
+		value = fmt.Sprint(time.Now().Unix())
 	case strings.Contains(upper, "CHECKSUM"):
 		value = "NONE"
 	case strings.Contains(upper, "GTID_MODE"):
@@ -126,15 +126,15 @@ func (s *session) HandleQuery(query string) (*gomysql.Result, error) {
 	case strings.Contains(upper, "SERVER_UUID"):
 		value = "fa110feb-0000-0000-0000-000000000000" // not a real one
 	case strings.Contains(upper, "SERVER_ID"):
-		value = int64(1<<32 - 2)
+		value = fmt.Sprint(uint32(sourceID))
 	case strings.Contains(upper, "SEMI_SYNC"):
-		value = int64(0)
+		value = "0"
 	}
-	set, err := gomysql.BuildSimpleTextResultset([]string{"value"}, [][]any{{value}})
-	if err != nil {
-		return nil, err
-	}
-	return gomysql.NewResult(set), nil
+	// BuildSimpleTextResultset takes its result from a pool, and fails if that has a column of another type from an earlier use.
+	return gomysql.NewResult(&gomysql.Resultset{
+		Fields:   []*gomysql.Field{{Name: []byte("value"), Type: gomysql.MYSQL_TYPE_VAR_STRING, Charset: uint16(gomysql.DEFAULT_COLLATION_ID)}},
+		RowDatas: []gomysql.RowData{gomysql.PutLengthEncodedString([]byte(value))},
+	}), nil
 }
 
 // HandleOtherCommand implements server.Handler.
