@@ -1,0 +1,60 @@
+package differential
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/failoverd/failoverd/testenv/e2e"
+)
+
+var (
+	seeds    = flag.Int("seeds", len(loads), "how many seeds to run")
+	first    = flag.Int("first", 1, "the first seed, from 1")
+	program  = flag.String("program", "", "the absolute path of a failoverd to test in place of this tree's")
+	printSQL = flag.Bool("sql", false, "print the statements, and how each snapshot took each table")
+)
+
+// plan is what a seed does besides its random statements.
+type plan struct {
+	load          load
+	restores      []restoreKind
+	s3, encrypted bool
+	workers       int
+}
+
+// planOf pairs the loads with the groups of restores anew in each turn of five seeds.
+func planOf(seed int) plan {
+	place, turn := (seed-1)%len(loads), (seed-1)/len(loads)
+	p := plan{load: loads[place], restores: restoreGroups[(place+turn)%len(restoreGroups)], s3: (place+turn)%2 == 0,
+		encrypted: (place/2+turn)%2 == 0, workers: 2 + seed%3}
+	if p.load.name == bulk { // each worker fills packs of its own, and only S3 has parts and pages
+		p.s3, p.workers = true, 1
+	}
+	return p
+}
+
+func TestRestoresEqualSource(t *testing.T) {
+	e2e.SkipIfShort(t)
+	l := newLab(t)
+	for seed := *first; seed < *first+*seeds; seed++ {
+		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
+			defer func() {
+				if t.Failed() {
+					t.Logf("replay: FAILOVERD_MYSQLD=%s go test ./testenv/e2e/differential -count=1 -v -first=%d -seeds=1 -sql",
+						l.install.Mysqld, seed)
+				}
+			}()
+			p := planOf(seed)
+			t.Logf("load: %s, S3: %t, encrypted: %t, workers: %d", p.load.name, p.s3, p.encrypted, p.workers)
+			h := record(t, l, p, dice{rand.New(rand.NewPCG(uint64(seed), 0))})
+			for _, m := range h.proveCrossings(t, p.load.crossings) {
+				t.Run("snapshot", func(t *testing.T) { h.restoreSnapshot(t, m) })
+			}
+			for _, kind := range p.restores {
+				t.Run(kind.name, func(t *testing.T) { kind.check(h, t) })
+			}
+		})
+	}
+}

@@ -1,0 +1,8 @@
+// Package differential holds every kind of restore against the server that was backed up.
+//
+// A seed makes a random site, changes its rows and definitions between snapshots, and restores it with the built program. Only
+// mysqldump and CHECKSUM TABLE judge. Each seed also crosses the sizes and counts at which a backup takes another path, and
+// proves that from the store: see crossings. Costly crossings and the kinds of restore rotate; seeds 1 to 5 have them all.
+//
+// Not crossed are the limits that need gigabytes: larger chunks, the most ranges of a table, and a second log file of an export.
+package differential
