@@ -88,7 +88,7 @@ func (r *round) restoreInto(ctx context.Context, s *testenv.Server, w wish) (got
 	if err != nil {
 		return got, fmt.Errorf("%w: %s", err, strings.Join(strings.Fields(said.String()), " "))
 	}
-	if err := errors.Join(json.Unmarshal(out, &got), despiteReadOnly(ctx, s, dismissSQL)); err != nil {
+	if err := errors.Join(json.Unmarshal(out, &got), despiteReadOnly(ctx, s, dismissSQL), checkPages(ctx, s)); err != nil {
 		return got, err
 	}
 	got.ids, err = column(ctx, s, "SELECT id FROM shop.ledger")

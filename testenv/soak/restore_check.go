@@ -42,6 +42,9 @@ func (n Restores) String() string {
 
 // startBackups starts the dump service, and a server that restores are checked in. It waits for the first snapshot.
 func (d *deployment) startBackups(ctx context.Context) (err error) {
+	if err := d.writeThrough(ctx, d.Chain.At(master), pagesSQL); err != nil {
+		return err
+	}
 	if err := d.StartDump(ctx, "every: 5m", "ship: {every: 1s}"); err != nil {
 		return err
 	}

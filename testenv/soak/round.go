@@ -65,6 +65,9 @@ func (r *round) begin(ctx context.Context) bool {
 			r.findf("the backups are not current before the round: %v", err)
 			return false
 		}
+		if err := r.rewritePages(ctx); err != nil {
+			r.Skipped = append(r.Skipped, fmt.Sprintf("the rewrite of pages: %.250s", strings.Join(strings.Fields(err.Error()), " ")))
+		}
 	}
 	r.epoch = r.product().Epoch
 	r.load.pinned.Store(r.inSeat(master))

@@ -4,8 +4,8 @@
 // everything, does what status asks of an operator, and is judged. The judge knows what clients were told, what the
 // servers hold and what status claimed; it shares no code with failoverd.
 //
-// A dump service backs the chain up. After each round its backups are restored to their end and to random moments, and held
-// against what clients were told until then.
+// A dump service backs the chain up. Each round begins with megabytes of changes and a snapshot. After each round the backups are
+// restored to their end and to random moments, and held against those changes and what clients were told until then.
 //
 // A new operation is a row of operations, a new way to break a requirement a row of breaches.
 package soak
