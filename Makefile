@@ -35,7 +35,7 @@ FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requiremen
 
 .PHONY: help build demo test test-short test-all lint check clean screenshots release check-package
 .PHONY: test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts test-haproxy test-server-page
-.PHONY: test-limits test-alertmanager upgrade mutants sim sim-day faults soak cover
+.PHONY: test-differential test-limits test-alertmanager upgrade mutants sim sim-day faults soak cover
 .PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-sinks bench-proxy bench-clients
 
 help:
@@ -82,6 +82,10 @@ test-cases: ## known ways to lose writes or to stall, on real servers, the slow 
 
 test-undo: ## restores of single tables, a database and a staging server, each with a server of its own
 	$(GO) test ./testenv/e2e/backup -count=1 -timeout 30m -run TestPartsAndStagingServers -undo
+
+test-differential: SEEDS = 10
+test-differential: ## restores of random schemas and writes, compared by mysqldump: SEEDS=n from seed FIRST=k on
+	$(GO) test ./testenv/e2e/differential -count=1 -timeout 24h -v -seeds=$(SEEDS) -first=$(FIRST)
 
 test-waits: ## every command against a frozen watcher, store or server, with the real limits
 	$(GO) test ./cmd/failoverd -count=1 -v -run FrozenPeerWithoutEnd -real-limits
@@ -150,8 +154,9 @@ bench-scale: BUSY = false
 bench-scale: build ## what CHAINS=n,m chains cost the watchers; SLOWER=k slows their clocks, BUSY=true loads a core
 	@$(GO) run ./testenv/benchscale -chains $(CHAINS) -slower $(SLOWER) -busy=$(BUSY)
 
-bench-snapshot: build ## backups and restores at GB=0.5,5; ONLY=growth, memory or tools (mysqldump and mydumper, on ROWS=n rows)
-	@$(GO) run ./testenv/benchsnapshot -failoverd $(BIN) -gb $(GB) -rows $(ROWS) $(if $(ONLY),-only $(ONLY))
+bench-snapshot: build ## backups and restores at GB=0.5,5; ONLY=growth, memory or tools (ROWS=n); VERSUS=program RUNS=n compares
+	@$(GO) run ./testenv/benchsnapshot -failoverd $(BIN) -gb $(GB) -rows $(ROWS) $(if $(ONLY),-only $(ONLY)) \
+		$(if $(VERSUS),-only versus -other '$(VERSUS)' -runs $(RUNS))
 
 bench-sinks: ## how soon HAProxy and Route 53 have moved writers, with 200 products
 	$(GO) test -p 1 -run '^$$' -bench Fleet -benchtime 10x ./internal/follow/haproxy ./internal/follow/route53

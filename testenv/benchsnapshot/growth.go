@@ -61,7 +61,7 @@ func measureSize(ctx context.Context, o options, gb float64) (s size, err error)
 		return s, err
 	}
 	defer p.close()
-	blocks := max(int(gb*1e9/rowBytes/blockRows), growingTables)
+	blocks := blocksOf(gb)
 	s = size{gb: float64(blocks*blockRows*rowBytes) / 1e9, transactions: int(gb * transactionsPerGB)}
 	say(fmt.Sprintf("making %.2f GB of rows", s.gb))
 	if err := p.grow(ctx, blocks); err != nil {
@@ -74,6 +74,8 @@ func measureSize(ctx context.Context, o options, gb float64) (s size, err error)
 	}
 	return s, nil
 }
+
+func blocksOf(gb float64) int { return max(int(gb*1e9/rowBytes/blockRows), growingTables) }
 
 // grow makes the rows, without binary log and redo log. A block is longer than what the compression sees at once.
 func (p *product) grow(ctx context.Context, blocks int) error {

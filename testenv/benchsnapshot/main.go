@@ -1,5 +1,5 @@
 // Command benchsnapshot measures backups and restores in one run: how they grow with the data, the dump service's memory with
-// many tables, and a snapshot beside mysqldump and mydumper.
+// many tables, a snapshot beside mysqldump and mydumper, and this program beside another.
 package main
 
 import (
@@ -22,12 +22,13 @@ import (
 
 func main() {
 	only := flag.String("only", "growth,memory,tools", "the parts to run, in this order")
-	sizes := flag.String("gb", "0.5,5", "growth: the sizes, gigabytes of rows")
-	failoverd := flag.String("failoverd", "bin/failoverd", "growth and memory: the program")
+	sizes := flag.String("gb", "0.5,5", "growth: the sizes, gigabytes of rows; versus takes the first")
+	failoverd := flag.String("failoverd", "bin/failoverd", "growth, memory and versus: the program")
+	other := flag.String("other", "", "versus: the program to compare with, such as an earlier release")
 	oldProgram := flag.String("released", cachedRelease(), "growth: the program of release 0.2, which \"make upgrade\" builds")
 	tables := flag.Int("tables", 5000, "memory: how many tables there are")
 	rows := flag.Int("rows", 2_000_000, "tools: how many rows there are")
-	repeats := flag.Int("runs", 1, "tools: how often each is measured; the fastest counts")
+	repeats := flag.Int("runs", 1, "how often each is measured; in tools the fastest counts, in versus the median")
 	workers := flag.Int("workers", 4, "sessions that read side by side")
 	dir := flag.String("dir", "", "where servers and copies are; in a directory of their own; default: that of temporary files")
 	limit := flag.Duration("limit", 2*time.Hour, "how long all of it may take")
@@ -45,7 +46,7 @@ func main() {
 		err = runChild(ctx, *child, *addr, *store, *workers, *profile)
 	} else {
 		err = bench(ctx, *only, *sizes, options{rows: *rows, repeats: *repeats, workers: *workers, tables: *tables, dir: *dir,
-			profile: *profile, failoverd: *failoverd, released: *oldProgram})
+			profile: *profile, failoverd: *failoverd, released: *oldProgram, other: *other})
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "benchsnapshot:", err)
@@ -56,7 +57,7 @@ func main() {
 type options struct {
 	rows, repeats, workers, tables int
 	dir, profile                   string
-	failoverd, released            string
+	failoverd, released, other     string
 	sizes                          []float64
 }
 
@@ -97,10 +98,10 @@ func bench(ctx context.Context, only, sizes string, o options) (failed error) {
 		return err
 	}
 	fmt.Printf("Measured on %s; load average %s at the beginning.\n", machine(ctx, install), loadAverage())
-	parts := map[string]func(context.Context, options) error{"growth": growth, "memory": memory, "tools": tools}
+	parts := map[string]func(context.Context, options) error{"growth": growth, "memory": memory, "tools": tools, "versus": versus}
 	for name := range strings.SplitSeq(only, ",") {
 		if parts[name] == nil {
-			return fmt.Errorf("-only: %q is not growth, memory or tools", name)
+			return fmt.Errorf("-only: %q is not growth, memory, tools or versus", name)
 		}
 		if err := parts[name](ctx, o); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", name, err))

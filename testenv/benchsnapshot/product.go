@@ -30,7 +30,7 @@ func newProduct(ctx context.Context, o options, name string, config ...string) (
 	if err != nil {
 		return nil, err
 	}
-	p := &product{runner: &runner{server: chain.Servers[0], install: chain.Install, options: o}, chain: chain, dir: dir}
+	p := &product{runner: &runner{server: chain.Servers[0], install: chain.Install, options: o, say: say}, chain: chain, dir: dir}
 	if err := p.exec(ctx, append(grants(), "CREATE USER filler IDENTIFIED BY 'filler-secret'", "GRANT ALL ON *.* TO filler")...); err != nil {
 		p.close()
 		return nil, err

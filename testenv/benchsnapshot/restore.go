@@ -85,7 +85,7 @@ func (b *runner) filled(ctx context.Context, name string, by func(*testenv.Serve
 	for _, statement := range []string{
 		"SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF", "DROP DATABASE shop",
 		"CREATE USER filler IDENTIFIED BY 'filler-secret'", "GRANT ALL ON *.* TO filler WITH GRANT OPTION",
-		"GRANT PROXY ON ''@'' TO filler WITH GRANT OPTION", "RESET BINARY LOGS AND GTIDS",
+		"GRANT PROXY ON ''@'' TO filler WITH GRANT OPTION", chain.Install.Words("RESET BINARY LOGS AND GTIDS"),
 	} {
 		if err := s.Exec(ctx, statement); err != nil {
 			return result{}, err
