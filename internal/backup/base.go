@@ -122,7 +122,7 @@ func (s *Service) OnceBase(ctx context.Context, tell func(snapshot.Progress)) (s
 	if err != nil {
 		return snapshot.Manifest{}, err
 	}
-	return m, s.config.Work.Tend(ctx, s.chain())
+	return m, s.tendAll(ctx)
 }
 
 // lockFor takes the lock that a backup needs. A physical base leaves the server's lock to the snapshots that run beside it; its

@@ -162,31 +162,11 @@ func (s *Service) answerLocked(order uint64, why string) {
 	}
 }
 
-// tending looks after the stores, after each snapshot and every minute.
-func (s *Service) tending(ctx context.Context) {
-	for failing := false; ctx.Err() == nil; {
-		if err := s.config.Work.Tend(ctx, s.chain()); err != nil && ctx.Err() == nil {
-			if !failing {
-				s.config.Logger.Warn("maintenance of the stores failed", "error", err)
-			}
-			failing = true
-		} else {
-			failing = false
-		}
-		s.surveyStores(ctx)
-		timer := time.NewTimer(tendEvery)
-		select {
-		case <-ctx.Done():
-		case <-s.tend:
-		case <-timer.C:
-		}
-		timer.Stop()
-	}
-}
-
 // surveyStores refreshes what the service knows of the stores. If no store answers, it keeps the newest snapshot that it
 // knew.
 func (s *Service) surveyStores(ctx context.Context) {
+	s.surveying <- struct{}{} // an older survey must not replace a newer one
+	defer func() { <-s.surveying }()
 	survey := s.config.Work.Survey(ctx)
 	if ctx.Err() != nil {
 		return

@@ -136,16 +136,7 @@ func (c *Runner) wholeParent(ctx context.Context, p snapshot.NamedStore, listed 
 }
 
 // Tend implements Operations.
-func (c *Runner) Tend(ctx context.Context, chain binlog.Chain) (failed error) {
-	for _, p := range c.Repository.Places {
-		if err := c.tendOne(ctx, p.Name, chain); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("store %s: %w", p.Name, err))
-		}
-	}
-	return failed
-}
-
-func (c *Runner) tendOne(ctx context.Context, store string, chain binlog.Chain) error {
+func (c *Runner) Tend(ctx context.Context, store string, chain binlog.Chain) error {
 	timelines, err := c.timelines(ctx, chain)
 	if err != nil {
 		return err

@@ -84,7 +84,9 @@ func TestARunnerBringsWhatAStoreLacksAndWhereEpochsEnded(t *testing.T) {
 	ancient := storeEmpty(t, d, near, now.Add(-365*24*time.Hour))
 	runner := &Runner{Repository: d, Log: &followed{}, Retention: snapshot.DefaultRetention, Logger: hclog.NewNullLogger()}
 	cut := snapshot.Cut{Epoch: 2, UUID: "3e11fa47-71ca-11e1-9e33-c80aa9429562"}
-	require.NoError(t, runner.Tend(t.Context(), binlog.Chain{Watched: true, Epoch: 2, Cuts: []snapshot.Cut{cut}}))
+	for _, p := range d.Places {
+		require.NoError(t, runner.Tend(t.Context(), p.Name, binlog.Chain{Watched: true, Epoch: 2, Cuts: []snapshot.Cut{cut}}))
+	}
 	for _, store := range []object.Store{near, far} {
 		m, err := snapshot.Load(t.Context(), store, d.Codec, d.Product, young.ID)
 		require.NoError(t, err)

@@ -56,7 +56,9 @@ type Service struct {
 	// needed is as in Timing, and need its reason.
 	needed time.Time
 	need   string
-	tend   chan struct{} // wakes the loop that tends the stores
+	tend   map[string]chan struct{} // by store: wakes the loop that tends it
+	// surveying is full while a survey runs.
+	surveying chan struct{}
 }
 
 // ServiceConfig holds the schedule of a Service and its dependencies.
@@ -98,8 +100,8 @@ type Operations interface {
 	Survey(ctx context.Context) Survey
 	// Take takes a snapshot and stores it in the first store that takes it.
 	Take(ctx context.Context, t TakeOptions, tell func(snapshot.Progress)) (snapshot.Manifest, error)
-	// Tend writes the chain's promotions, brings the further stores up to date, and removes what is no longer kept.
-	Tend(ctx context.Context, chain binlog.Chain) error
+	// Tend writes the chain's promotions to a store, copies the snapshots that it lacks, and removes what is no longer kept.
+	Tend(ctx context.Context, store string, chain binlog.Chain) error
 	// Drill restores the newest snapshot and the binary log on a scratch server and compares. The error says
 	// why there is no outcome; what the drill found is in the note.
 	Drill(ctx context.Context) (wire.DrillNote, error)
@@ -167,9 +169,9 @@ func NewService(c ServiceConfig) *Service {
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
 	}
-	s := &Service{config: c, ships: map[string]*shipping{}, tend: make(chan struct{}, 1)}
+	s := &Service{config: c, ships: map[string]*shipping{}, tend: map[string]chan struct{}{}, surveying: make(chan struct{}, 1)}
 	for _, name := range c.Stores {
-		s.ships[name] = &shipping{}
+		s.ships[name], s.tend[name] = &shipping{}, make(chan struct{}, 1)
 	}
 	return s
 }
@@ -187,7 +189,9 @@ func (s *Service) Run(ctx context.Context) {
 	loops.Go(func() { s.report(ctx, instance) })
 	loops.Go(func() { s.take(ctx) })
 	loops.Go(func() { s.takeBases(ctx) })
-	loops.Go(func() { s.tending(ctx) })
+	for _, store := range s.config.Stores {
+		loops.Go(func() { s.tending(ctx, store) })
+	}
 	loops.Go(func() { s.testBackups(ctx) })
 	loops.Go(func() { s.refill(ctx) })
 	if s.config.Ship {
@@ -222,7 +226,7 @@ func (s *Service) Once(ctx context.Context) (snapshot.Manifest, error) {
 	if err != nil {
 		return m, err
 	}
-	return m, s.config.Work.Tend(ctx, s.chain())
+	return m, s.tendAll(ctx)
 }
 
 // report tells the leader once a second how things are.
@@ -302,14 +306,6 @@ func (s *Service) yieldLocked(epoch uint64) string {
 		return why
 	}
 	return fmt.Sprintf("another server became the master meanwhile (epoch %d)", s.orders.Epoch)
-}
-
-// wake has the stores tended now.
-func (s *Service) wake() {
-	select {
-	case s.tend <- struct{}{}:
-	default:
-	}
 }
 
 // yielded is the cause of a snapshot or restore that was cancelled without being at fault.

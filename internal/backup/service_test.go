@@ -102,7 +102,7 @@ func (w *fakeWork) Take(ctx context.Context, t TakeOptions, tell func(snapshot.P
 	return m, nil
 }
 
-func (w *fakeWork) Tend(_ context.Context, chain binlog.Chain) error {
+func (w *fakeWork) Tend(_ context.Context, _ string, chain binlog.Chain) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.tended++
@@ -560,7 +560,8 @@ func TestOnceTakesOneAndSaysWhyNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work := &fakeWork{worked: worked{lasts: time.Second}}
 		leader := &fakeLeader{orders: wire.Orders{Epoch: 5}}
-		service := NewService(ServiceConfig{Product: "shop", Server: "db4", Every: time.Hour, Work: work, Leader: leader})
+		service := NewService(ServiceConfig{Product: "shop", Server: "db4", Every: time.Hour, Stores: []string{"s3"}, Work: work,
+			Leader: leader})
 		m, err := service.Once(t.Context())
 		require.NoError(t, err)
 		assert.True(t, strings.Contains(m.ID, "-e5-"))

@@ -104,7 +104,7 @@ func TestSnapshotGoesToNextStore(t *testing.T) {
 				missed := storeEmpty(t, d, far, time.Now())
 				near.Inject(nil)
 				time.Sleep(time.Minute)
-				require.NoError(t, runner.tendOne(t.Context(), "near", binlog.Chain{}))
+				require.NoError(t, runner.Tend(t.Context(), "near", binlog.Chain{}))
 				_, err := snapshot.Load(t.Context(), near, d.Codec, d.Product, missed.ID)
 				require.NoError(t, err, "it is filled up")
 				assert.Equal(t, []string{"near"}, storesTried(t, runner))
@@ -148,11 +148,11 @@ func TestSlowStoreHoldsUpNoOther(t *testing.T) {
 				assert.Contains(t, survey.Stores[0].Error, "to answer")
 				assert.Equal(t, young.ID, survey.Stores[1].Newest)
 
-				require.NoError(t, runner.tendOne(soon(), "third", binlog.Chain{}))
+				require.NoError(t, runner.Tend(soon(), "third", binlog.Chain{}))
 				_, err := snapshot.Load(t.Context(), third, d.Codec, d.Product, young.ID)
 				require.NoError(t, err, "it was copied")
 
-				require.NoError(t, runner.tendOne(soon(), "far", binlog.Chain{}))
+				require.NoError(t, runner.Tend(soon(), "far", binlog.Chain{}))
 				_, err = snapshot.Load(t.Context(), far, d.Codec, d.Product, ancient.ID)
 				require.ErrorIs(t, err, object.ErrNotFound, "it was pruned")
 
@@ -186,9 +186,30 @@ func TestFullStoreIsPrunedThoughCopiesFail(t *testing.T) {
 		storeEmpty(t, d, far, time.Now().Add(-time.Duration(ago)*time.Minute))
 	}
 	near.Inject(onWrites("/data/", noRoom))
-	err := runnerOf(d).tendOne(t.Context(), "near", binlog.Chain{})
+	err := runnerOf(d).Tend(t.Context(), "near", binlog.Chain{})
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	assert.Equal(t, 1, strings.Count(err.Error(), "copy snapshot"), "the older ones are not tried")
 	_, err = snapshot.Load(t.Context(), near, d.Codec, d.Product, ancient.ID)
 	assert.ErrorIs(t, err, object.ErrNotFound)
+}
+
+// stuckTending never ends the maintenance of the store "slow".
+type stuckTending struct{ *fakeWork }
+
+func (w stuckTending) Tend(ctx context.Context, store string, chain binlog.Chain) error {
+	if store == "slow" {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return w.fakeWork.Tend(ctx, store, chain)
+}
+
+func TestEachStoreIsTendedOnItsOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		work := &fakeWork{}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*tendEvery)
+		defer cancel()
+		NewService(ServiceConfig{Product: "shop", Every: time.Hour, Stores: []string{"slow", "s3"}, Work: stuckTending{work}}).Run(ctx)
+		assert.GreaterOrEqual(t, work.look().tended, 10)
+	})
 }

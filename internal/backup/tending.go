@@ -1,0 +1,51 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// tending looks after one store, after each snapshot and every minute.
+func (s *Service) tending(ctx context.Context, store string) {
+	for failing := false; ctx.Err() == nil; {
+		err := s.config.Work.Tend(ctx, store, s.chain())
+		if err != nil && ctx.Err() == nil && !failing {
+			s.config.Logger.Warn("maintenance of the stores failed", "store", store, "error", err)
+		}
+		failing = err != nil
+		s.surveyStores(ctx)
+		select {
+		case <-ctx.Done():
+		case <-s.tend[store]:
+		case <-time.After(tendEvery):
+		}
+	}
+}
+
+// tendAll looks after all stores once, side by side.
+func (s *Service) tendAll(ctx context.Context) error {
+	errs := make([]error, len(s.config.Stores))
+	var wg sync.WaitGroup
+	for i, store := range s.config.Stores {
+		wg.Go(func() {
+			if err := s.config.Work.Tend(ctx, store, s.chain()); err != nil {
+				errs[i] = fmt.Errorf("store %s: %w", store, err)
+			}
+		})
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+// wake has the stores tended now.
+func (s *Service) wake() {
+	for _, tend := range s.tend {
+		select {
+		case tend <- struct{}{}:
+		default:
+		}
+	}
+}
