@@ -45,6 +45,9 @@ type leaderClient struct {
 func (l leaderClient) Report(ctx context.Context, r wire.Report) (wire.Orders, error) {
 	r.Schedule, r.Encryption = &l.schedule, l.encryption
 	orders, err := l.client.ReportCopies(ctx, l.product, r)
+	if err == nil && orders.Policy != nil {
+		l.policy.told.Store(orders.Policy)
+	}
 	return orders, wrapRefusal(err)
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -50,6 +51,18 @@ func TestPolicyIsContinuedInBuckets(t *testing.T) {
 	assert.True(t, first.policy.Policy.Equal(next.policy.Policy), "%s", next.policy.Policy)
 	assert.False(t, next.policyIncomplete, "the keys of one bucket open the other")
 	assert.Equal(t, config.ObjectLock{Mode: "compliance", Days: 9}, next.policies.withCredentials(next.policy.Policy.Stores[0]).ObjectLock)
+
+	product := topology.DefaultPolicy()
+	product.Rebuild = topology.RebuildNever
+	_, err = next.openPolicyStores(t.Context())
+	require.NoError(t, err)
+	next.product.told.Store(&product)
+	next.storeProductPolicy(t.Context())
+	for _, store := range next.stores {
+		read, err := snapshot.ReadProductPolicy(t.Context(), store.Store, "shop")
+		require.NoError(t, err)
+		assert.Equal(t, product, read, store.Name)
+	}
 
 	service.Fail(http.StatusForbidden, -1)
 	away := start(bucket("a", "")+", "+directory, "")

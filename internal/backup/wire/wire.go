@@ -150,6 +150,8 @@ type Orders struct {
 	Master *Master `json:"master,omitempty"`
 	// Quarantined says that the server's data is not its chain's.
 	Quarantined bool `json:"quarantined,omitempty"`
+	// Policy is the product's, which the service stores with the backups. Nil from a leader of an earlier release.
+	Policy *topology.Policy `json:"policy,omitempty"`
 }
 
 // Master is the chain's master as the watchers saw it AgeMs ago.

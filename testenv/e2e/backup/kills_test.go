@@ -334,7 +334,8 @@ func (k *killing) strays(t *testing.T, p snapshot.NamedStore) (strays []string, 
 	}
 	for _, e := range entries {
 		area, _, _ := strings.Cut(strings.TrimPrefix(e.Key, snapshot.Prefix(k.Product)), "/")
-		if !reached[e.Key] && !slices.Contains([]string{"binlog", "shipped", "cuts", "drills", "leases"}, area) {
+		others := []string{"binlog", "shipped", "cuts", "drills", "leases", "policy.json", "product.json"}
+		if !reached[e.Key] && !slices.Contains(others, area) {
 			strays = append(strays, e.Key)
 		}
 	}
