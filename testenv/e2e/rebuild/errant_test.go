@@ -5,11 +5,13 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"filippo.io/age"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -115,6 +117,11 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 		asks := strings.Replace(inventory.Inventory, "    servers:", "    rebuild: ask\n    servers:", 1)
 		_, err = s.Client.Apply(ctx, api.InventoryRequest{Inventory: asks})
 		require.NoError(t, err)
+		// The backups are encrypted and in another store, and their host is gone when the transactions are saved.
+		identity := e2e.Must(age.GenerateX25519Identity())
+		require.NoError(t, s.StartDump(ctx, "every: 24h", fmt.Sprintf("encryption: {recipients: [%s]}", identity.Recipient())))
+		e2e.Must(s.AwaitCopies(ctx, "a snapshot", e2e.Timeout, func(c api.Copies) bool { return c.Newest != nil }))
+		s.Dump.Kill()
 		dump := e2e.ServerIn(t, s, topology.Dump)
 		writeByHand(t, dump, "asked-1")
 		require.NoError(t, s.Await(ctx, "the quarantine", func(p api.Product) bool {
@@ -133,7 +140,8 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 		t.Log(out)
 		awaitRebuilt(t, s, dump.Name)
 		_, text := saved(t, s, dump.Name)
-		assert.Contains(t, text, "'asked-1'")
+		assert.NotContains(t, text, "asked-1")
+		assert.Contains(t, string(e2e.Must(io.ReadAll(e2e.Must(age.Decrypt(strings.NewReader(text), identity))))), "'asked-1'")
 		e2e.AwaitHealthy(t, s)
 		e2e.AssertNothingLost(t, s)
 		e2e.AssertSameData(t, s)
