@@ -59,7 +59,7 @@ A physical base backup cannot be exported: a logical snapshot is taken instead.`
 	f.StringVar(&r.toGTID, "to-gtid", "", "end the log once it has this GTID `set`")
 	f.StringVar(&r.before, "before", "", "end the log before the transaction with this `GTID`")
 	f.Uint64Var(&r.timeline, "timeline", 0, "follow the timeline with this `number`, not the current one")
-	f.BoolVar(&r.diverged, "include-diverged", false, "also transactions that did not survive a promotion")
+	f.BoolVar(&r.diverged, "include-diverged", false, "also transactions that a failover lost, or that only the dump slave had")
 	f.StringSliceVar(&e.tables, "table", nil, "only this table with its triggers, `database.table`; can be repeated")
 	f.StringSliceVar(&e.databases, "database", nil, "only the database of this `name`; can be repeated")
 	_ = cmd.MarkFlagRequired("to")

@@ -143,7 +143,7 @@ func (p *logPrinter) sayFindings(found logFindings, l logFlags) {
 			visible(found.KeysUnknown))
 	}
 	if found.LeftOut != "" {
-		p.sayf(p.paint(console.Warn, "left out")+": ", "%s did not survive a promotion", found.LeftOut)
+		p.sayf(p.paint(console.Warn, "left out")+": ", "%s did not survive a promotion, or was written to the dump slave", found.LeftOut)
 	}
 	if found.Matched == 0 && (!l.request.Since.IsZero() || !l.request.Until.IsZero()) {
 		p.sayf("", "Times are UTC, and it is %s now. For another day or zone, give a time such as 2026-11-28T15:03:00+01:00.", at(time.Now()))

@@ -66,7 +66,7 @@ snapshot.
 	r.part.flags(cmd)
 	f.BoolVar(&r.without.Accounts, "without-accounts", false, "leave out accounts and their privileges, as for a staging server")
 	f.BoolVar(&r.without.Events, "without-events", false, "leave out scheduled events")
-	f.BoolVar(&r.diverged, "include-diverged", false, "also transactions that did not survive a promotion")
+	f.BoolVar(&r.diverged, "include-diverged", false, "also transactions that a failover lost, or that only the dump slave had")
 	r.accountFlags(cmd)
 	f.StringVar(&r.mysqld, "mysqld", "",
 		"the `program` for --new and a temporary server (the configuration's, else FAILOVERD_MYSQLD, else the one on PATH)")

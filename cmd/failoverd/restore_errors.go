@@ -38,7 +38,7 @@ func (c *cli) noChoice(err error, product string, m snapshot.Manifest, r restore
 		if r.member {
 			hint = "--snapshot newest takes the newest good one: the chain would refuse the extra transactions of this one"
 		}
-		return &exitError{code: exitRefused, message: fmt.Sprintf("snapshot %s holds transactions that no surviving server has: %s",
+		return &exitError{code: exitRefused, message: fmt.Sprintf("snapshot %s holds transactions that the master does not have: %s",
 			m.ID, m.Diverged), hint: hint}
 	case errors.Is(err, restore.ErrMethod):
 		return &exitError{code: exitRefused, message: err.Error(), cause: err,

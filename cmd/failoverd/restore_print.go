@@ -51,7 +51,8 @@ func (c *cli) sayPlan(choice restore.Choice) {
 		c.printf("nothing else was committed until %s\n", at(h.Until))
 	}
 	if !h.LeftOut.Empty() {
-		c.sayf(c.paint(console.Warn, "left out")+": ", "%s did not survive a promotion; --include-diverged takes them", h.LeftOut)
+		c.sayf(c.paint(console.Warn, "left out")+": ", "%s did not survive a promotion, or was written to the dump slave; "+
+			"--include-diverged takes them", h.LeftOut)
 	}
 }
 

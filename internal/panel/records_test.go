@@ -103,13 +103,17 @@ func worldOfRecoveryPoints(t *testing.T) *world {
 	w := newWorld(t, "blog", "shop", "wiki")
 	client, err := api.NewClient([]string{w.watcher.URL}, nil)
 	require.NoError(t, err)
+	week := []wire.Window{{From: time.Date(2026, 11, 15, 20, 0, 0, 0, time.UTC), To: time.Date(2026, 11, 22, 20, 44, 20, 0, time.UTC)}}
+	restorable := map[string]*wire.Restorable{"blog": {Encryption: wire.Encrypted, Windows: week},
+		"shop": {Encryption: wire.NotEncrypted, Windows: week, Behind: "it has no replication link"}}
 	for product, store := range map[string]wire.StoreReport{
 		"blog": {Name: "s3", Newest: "s1", AgeMs: 600_000, ShippedMs: 3000},
 		"shop": {Name: "s3", Newest: "s1", AgeMs: 600_000, ShippedMs: 400_000, Gap: "the dump slave was rebuilt"},
 		"wiki": {Name: "s3", AgeMs: -1, ShippedMs: -1, Error: "access denied"},
 	} {
 		_, err := client.ReportCopies(t.Context(), product, wire.Report{Instance: "one", Server: "db4", EveryMs: 900_000,
-			Newest: &wire.Copy{ID: "s1", AgeMs: 600_000}, Stores: []wire.StoreReport{store}, Schedule: &wire.Schedule{ShipEveryMs: 5000}})
+			Newest: &wire.Copy{ID: "s1", AgeMs: 600_000}, Stores: []wire.StoreReport{store}, Schedule: &wire.Schedule{ShipEveryMs: 5000},
+			Restorable: restorable[product]})
 		require.NoError(t, err)
 	}
 	return w
@@ -120,6 +124,10 @@ func TestCopiesShowTheRecoveryPoint(t *testing.T) {
 	assert.Contains(t, page, `"good">Recovery point: a restore would lose <b>less than a minute</b>`)
 	assert.Contains(t, page, `"bad">Recovery point: a restore would lose <b>at least the last 6 min</b>`)
 	assert.Contains(t, page, `"bad">Recovery point: <b>unknown</b>`)
+	for _, text := range []string{`"good">Backups: <b>encrypted</b>`, "<li>Backups: <b>not encrypted</b>", "<b>encryption unknown</b>",
+		"any moment from 2026-11-15 20:00:00Z to 2026-11-22 20:44:00Z", "at the dump slave: it has no replication link"} {
+		assert.Contains(t, page, text)
+	}
 }
 
 func TestTheConfigPageNamesEachStore(t *testing.T) {

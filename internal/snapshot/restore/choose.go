@@ -63,7 +63,7 @@ type Choice struct {
 func (c Choice) Release() { c.lease.End() }
 
 // ErrDiverged means that a snapshot holds transactions that a later failover lost, so that the current master lacks them.
-var ErrDiverged = errors.New("it holds transactions that no surviving server has")
+var ErrDiverged = errors.New("it holds transactions that the master does not have")
 
 // GoneError means that an interrupted restore cannot resume, because no store has its snapshot any more.
 type GoneError struct{ ID string }
