@@ -130,6 +130,9 @@ func (s *shipper) resume(ctx context.Context) error {
 		if len(s.Starts) > 0 && !s.Starts[len(s.Starts)-1].Contains(s.next.Previous) {
 			s.next.Previous = s.Starts[len(s.Starts)-1] // so that the gap is marked
 		}
+		if note := from.notes[t.Number]; s.next.Previous.Equal(note.GTIDs) { // nothing was committed since the snapshot
+			s.shipped.Until, s.shipped.Recorded = note.At, note.At
+		}
 	}
 	if lost := s.next.Previous.Minus(state.Executed); !lost.Empty() {
 		return fmt.Errorf("%w: it does not have %s", ErrForked, lost)
