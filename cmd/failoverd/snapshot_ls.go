@@ -162,11 +162,11 @@ func (c *cli) snapshotShowCommand() *cobra.Command {
 		Short: "Show what a snapshot holds, the newest unless one is named",
 		Args:  cobra.RangeArgs(1, 2),
 		RunE: c.withRepository(&from, func(ctx context.Context, repository *snapshot.Repository, args []string) error {
-			place, m, err := repository.Find(ctx, strings.Join(args[1:], ""), time.Time{})
+			held, errs := repository.List(ctx)
+			place, m, err := findToShow(ctx, repository, held, strings.Join(args[1:], ""))
 			if err != nil {
 				return c.notFound(err, args[0])
 			}
-			held, errs := repository.List(ctx)
 			until := backup.ReadHoldings(ctx, repository, held, errs).Reach(m)
 			if output != asTable {
 				return c.encode(output, shownSnapshot{m, m.Encrypted, until})
@@ -178,6 +178,21 @@ func (c *cli) snapshotShowCommand() *cobra.Command {
 	formatFlag(cmd, &output)
 	from.flags(cmd)
 	return cmd
+}
+
+// findToShow is Repository.Find, but it also returns a damaged snapshot that is named.
+func findToShow(ctx context.Context, repository *snapshot.Repository, held []snapshot.StoredSnapshot,
+	name string) (snapshot.NamedStore, snapshot.Manifest, error) {
+	place, m, err := repository.Find(ctx, name, time.Time{})
+	named := slices.IndexFunc(held, func(h snapshot.StoredSnapshot) bool { return name != "" && strings.HasPrefix(h.ID, name) })
+	if !errors.Is(err, snapshot.ErrDamaged) || named < 0 || held[named].Damage == "" {
+		return place, m, err
+	}
+	damaged := held[named]
+	damaged.Damage = ""
+	place, m, err = repository.Load(ctx, damaged)
+	m.Damage = held[named].Damage
+	return place, m, err
 }
 
 // shownSnapshot is a snapshot as show shows it to programs. The other members are as in listed.
