@@ -167,8 +167,8 @@ func (h *history) proveCrossings(t *testing.T, ofLoad []crossing) (found []snaps
 	for _, s := range h.readStore(t) {
 		assert.Empty(t, s.Drifted, "snapshot %s takes tables for changed past the log", s.ID)
 		if *printSQL {
-			for i, table := range s.Tables {
-				t.Logf("%s %s: %s, %d deltas; %s", s.ID, table.TableID, table.Way, len(s.tables[i].Deltas), table.Why)
+			for i, table := range s.tables {
+				t.Logf("%s %s: %s, %d deltas; %s", s.ID, table.TableID, table.way, len(table.Deltas), s.Tables[i].Why)
 			}
 		}
 		if _, pictured := h.pictureOf(s.Manifest); !pictured {
@@ -217,7 +217,7 @@ func (h *history) readStore(t *testing.T) (all []stored) {
 	data := map[string]map[snapshot.TableID]snapshot.TableData{}
 	for _, m := range h.manifests(t) {
 		catalog, err := snapshot.LoadCatalog(t.Context(), h.store, h.codec, m)
-		require.NoError(t, err)
+		assert.NoError(t, err) // its restore may tell more
 		s := stored{Manifest: m, segments: segments}
 		data[m.ID] = map[snapshot.TableID]snapshot.TableData{}
 		for i, table := range catalog.Tables {

@@ -120,7 +120,19 @@ func (w *site) createAny(turn int) {
 	w.create(t)
 }
 
+// create tries other columns while the server refuses them, as MyISAM does with geographic coordinates.
 func (w *site) create(t *table) *table {
+	for attempt := 1; !w.try(w.define(t)); attempt++ {
+		require.Less(w.t, attempt, 10, w.refused)
+	}
+	w.tables = append(w.tables, t)
+	w.insert(t, 40+w.IntN(80))
+	return t
+}
+
+// define gives a table new columns, and returns its CREATE TABLE.
+func (w *site) define(t *table) string {
+	t.columns = nil
 	parts := []string{t.key.columns, "n INT NOT NULL"}
 	for len(t.columns) < 5 {
 		c, definition := w.newColumn()
@@ -156,10 +168,7 @@ func (w *site) create(t *table) *table {
 	case t.partitioned:
 		options += " PARTITION BY KEY (id) PARTITIONS 3"
 	}
-	w.must("CREATE TABLE " + t.name + " (" + strings.Join(parts, ", ") + ")" + options)
-	w.tables = append(w.tables, t)
-	w.insert(t, 40+w.IntN(80))
-	return t
+	return "CREATE TABLE " + t.name + " (" + strings.Join(parts, ", ") + ")" + options
 }
 
 func (c columnType) spatial() bool { return strings.HasPrefix(c.sql, "POINT") || c.sql == "GEOMETRY" }
