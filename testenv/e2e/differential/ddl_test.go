@@ -93,10 +93,12 @@ func (w *site) replace(t *table) {
 	}
 }
 
+const remark = "/* größe; */"
+
 // storedPrograms each take a number, which tells their versions apart.
 var storedPrograms = []struct{ kind, name, body string }{
 	{"FUNCTION", "shop.taxed", "(x INT) RETURNS BIGINT DETERMINISTIC RETURN x * %d"},
-	{"PROCEDURE", "blog.tidy", "(IN x INT) BEGIN /* größe; */ DELETE FROM shop.audit WHERE n = x; SELECT 'a;b', %d; END"},
+	{"PROCEDURE", "blog.tidy", "(IN x INT) BEGIN " + remark + " DELETE FROM shop.audit WHERE n = x; SELECT 'a;b', %d; END"},
 	{"VIEW", "shop.sales", " AS SELECT o.id, c.n + %d AS score FROM shop.orders o JOIN shop.customers c ON c.id = o.parent"},
 	{"VIEW", "blog.best", " AS SELECT id FROM shop.sales WHERE score > %d"},
 	{"TRIGGER", "shop.audited", " AFTER INSERT ON shop.orders FOR EACH ROW INSERT INTO shop.audit VALUES (NEW.n, 'order %d')"},
