@@ -13,7 +13,7 @@ func (r restoreFlags) startOver() string {
 	if r.dir != "" {
 		return "remove the directory " + r.dir
 	}
-	return "drop the databases of " + r.into + ", failoverd_restore last"
+	return "run SET GLOBAL super_read_only = OFF at " + r.into + " and drop its databases, failoverd_restore last"
 }
 
 // unfitSnapshot explains why snapshot m, which was named or begun, cannot be restored. It returns nil for other errors.
@@ -73,6 +73,9 @@ func failedCheck(err error, product string, choice restore.Choice, r restoreFlag
 			"other tables", product, choice.Manifest.ID)
 	default:
 		e.hint = fmt.Sprintf("to go around the damage, %srepeat the command with %s%s", first, from(choice.Earlier), alone)
+	}
+	if first != "" && restore.IsDamage(err) {
+		e.hint += ". If you can repair the store instead, run the same command again to continue"
 	}
 	return e
 }

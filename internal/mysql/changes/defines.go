@@ -60,6 +60,9 @@ func mayDefine(q event.Query, scope binlog.Scope) bool {
 	if r == anything || begins(q, "XA") {
 		return true
 	}
+	if len(scope.Users) > 0 && begins(q, aboutAccounts...) { // an account loses a role that is dropped
+		return begins(q, "DROP", "RENAME") || slices.ContainsFunc(scope.Users, func(user string) bool { return strings.Contains(q.Text, user) })
+	}
 	names := namesIn(q)
 	return slices.ContainsFunc(scope.Databases, func(name string) bool { return strings.EqualFold(name, q.Database) || names.has(name) }) ||
 		slices.ContainsFunc(scope.Tables, func(id snapshot.TableID) bool {

@@ -48,4 +48,7 @@ func TestOnlyStatementsThatCannotReachAPartAreIgnored(t *testing.T) {
 		assert.Equal(t, want, mayDefine(event.Query{Text: statement, Database: "shop"}, scope), statement)
 	}
 	assert.True(t, mayDefine(event.Query{Text: "DROP PROCEDURE p", Database: "blog"}, scope))
+	for statement, want := range map[string]bool{"ALTER USER 'app'@'%' ACCOUNT LOCK": true, "DROP ROLE r": true, "CREATE USER b": false} {
+		assert.Equal(t, want, mayDefine(event.Query{Text: statement}, binlog.Scope{Users: []string{"app"}}), statement)
+	}
 }

@@ -8,6 +8,8 @@ type Scope struct {
 	Databases []string
 	// Tables may also name triggers.
 	Tables []snapshot.TableID
+	// Users are the names of accounts, without their hosts.
+	Users []string
 }
 
 // Omit names what a replay leaves out. The server gets an empty transaction for each such statement, and so its GTID.

@@ -31,13 +31,17 @@ type DiffersError struct {
 }
 
 func (e *DiffersError) Error() string {
-	const most = 5
-	names := strings.Join(e.Names[:min(len(e.Names), most)], ", ")
-	if len(e.Names) > most {
-		names += fmt.Sprintf(" and %d more", len(e.Names)-most)
-	}
 	return fmt.Sprintf("snapshot %s holds changes that %s and the binary log after it lack, as after sql_log_bin = 0: %s", e.Newer, e.Older,
-		names)
+		firstOf(e.Names))
+}
+
+// firstOf lists some of the names, and counts the others.
+func firstOf(names []string) string {
+	const most = 5
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
 }
 
 // ErrPoint means that a restore has other transactions than were asked for.
@@ -170,11 +174,14 @@ func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, r
 		return err
 	}
 	want, between := o.within(n.schema), c.History.Upto(n.GTIDs)
-	var names []string
+	var names, trusted []string
 	for _, d := range compareDefinitions(want, o.within(older), sameSeries(n.Version, c.Manifest.Version)) {
 		scope := binlog.Scope{Tables: []snapshot.TableID{d.id}}
-		if d.kind == kindDatabase {
+		switch d.kind {
+		case kindDatabase:
 			scope = binlog.Scope{Databases: []string{d.id.Database}}
+		case kindAccount:
+			scope = binlog.Scope{Users: []string{d.id.Name}}
 		}
 		logged := false
 		if !between.GTIDs.Empty() {
@@ -182,9 +189,15 @@ func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, r
 				return err
 			}
 		}
-		if !logged {
+		if logged {
+			trusted = append(trusted, d.Of)
+		} else {
 			names = append(names, d.Of)
 		}
+	}
+	if len(trusted) > 0 {
+		result.Report.addNotes([]snapshot.Note{{Text: fmt.Sprintf("the binary log changes these, and only a restore compares the result with "+
+			"snapshot %s: %s", n.ID, firstOf(trusted))}})
 	}
 	sums, olderSums := summariesOf(n.Manifest), summariesOf(c.Manifest)
 	for _, t := range want.Tables {

@@ -29,7 +29,8 @@ type newerSnapshot struct {
 func (s *choosing) findNewer(ctx context.Context, c *Choice) error {
 	var passed []snapshot.StoredSnapshot
 	for _, h := range s.held {
-		if h.Point.After(c.Manifest.Point) && s.precedes(h.Manifest) && h.GTIDs.Contains(c.Manifest.GTIDs) && c.Reaches().Contains(h.GTIDs) {
+		later := h.Point.After(c.Manifest.Point) || !h.GTIDs.Equal(c.Manifest.GTIDs) // a base is dated by the end of its copy
+		if later && s.precedes(h.Manifest) && h.GTIDs.Contains(c.Manifest.GTIDs) && c.Reaches().Contains(h.GTIDs) {
 			passed = append(passed, h)
 		}
 	}

@@ -68,7 +68,10 @@ func TestAPhysicalBase(t *testing.T) {
 	}
 	require.Equal(t, "0 ", (<-taken)[:2])
 	assert.Empty(t, e2e.Must(os.ReadDir(bases)), "nothing is left on the disk")
-	executed := do("INSERT INTO shop.t VALUES (0)")
+	do("ALTER TABLE shop.t ADD logged INT", "CREATE USER reader", "CREATE VIEW shop.v AS SELECT id FROM shop.t")
+	code, _, errs = backup("run", "--once") // its definitions differ from those of the base, and the binary log explains that
+	require.Zero(t, code, errs)
+	executed := do("INSERT INTO shop.t (id) VALUES (0)")
 
 	stop := start(t, e2e.Program(t), "backup", "run", "-c", config)
 	require.Eventually(t, func() bool {
@@ -96,13 +99,28 @@ func TestAPhysicalBase(t *testing.T) {
 	assert.Equal(t, fmt.Sprintf("%d %s 1 0 0", rows+1, executed), has, "rows, GTIDs, read-only, no link, no account of the restore")
 	stop()
 
+	base := said.Snapshot
+	if *damagedBase {
+		code, out, errs := backup("drill", "shop")
+		require.Zero(t, code, "%s%s", out, errs)
+		assert.Contains(t, out, base)
+	}
+
+	session := e2e.Must(replica.DB().Conn(ctx))
+	defer session.Close()
+	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "SET sql_log_bin = 0", "ALTER TABLE shop.t ADD unlogged INT",
+		"SET sql_log_bin = 1", "SET GLOBAL super_read_only = ON"} {
+		_, err := session.ExecContext(ctx, statement)
+		require.NoError(t, err, statement)
+	}
+	code, _, errs = backup("run", "--once")
+	require.Zero(t, code, errs)
+	assert.Regexp(t, "warning: physical base "+base+".* table shop.t", restoreNew("altered"), "a rolling schema change")
+	assert.Equal(t, "logical", said.Method)
+
 	if !*damagedBase {
 		return
 	}
-	base := said.Snapshot
-	code, out, errs := backup("drill", "shop")
-	require.Zero(t, code, "%s%s", out, errs)
-	assert.Contains(t, out, base)
 	require.NoError(t, os.Truncate(e2e.Must(filepath.Glob(filepath.Join(dir, "store/copies/shop/data", base, "f*")))[0], 100))
 	code, _, errs = backup("restore", "shop", "--new", filepath.Join(dir, "other"), "--method", "physical")
 	require.Equal(t, e2e.ExitFailed, code, errs)
