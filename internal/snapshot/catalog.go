@@ -54,7 +54,10 @@ func (t TableData) check(m Manifest, want TableSummary) error {
 		}
 	}
 	var have TableSummary
-	for _, chunk := range t.Chunks {
+	for at, chunk := range t.Chunks {
+		if m.Physical && chunk.Sum != (Sum{}) && chunk.Sum != t.placeSum(at) {
+			return fmt.Errorf("%s is not chunk %d of the file", chunk.Ref, at)
+		}
 		have.Rows += chunk.Rows
 		have.Bytes += chunk.Raw
 		have.Sum.Join(chunk.Sum)

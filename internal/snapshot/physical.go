@@ -93,8 +93,19 @@ func TakePhysical(ctx context.Context, r TakeRequest, cloner Cloner) (m Manifest
 	if err != nil {
 		return m, caused(ctx, err)
 	}
+	for i, file := range catalog.Tables {
+		for at := range file.Chunks {
+			file.Chunks[at].Sum = file.placeSum(at)
+			m.Tables[i].Sum.Join(file.Chunks[at].Sum)
+		}
+	}
 	err = finish(ctx, r, nil, &m, clone.Schema, catalog)
 	return m, err
+}
+
+// placeSum is the Sum of a chunk of a file. It binds the stored bytes to their place. Releases up to 0.3.0 left it zero.
+func (t TableData) placeSum(at int) Sum {
+	return sumOf(fmt.Appendf(nil, "%s %d %s", t.Chunks[at].SHA256, at, t.Path()))
 }
 
 // listFiles returns the catalog of a data directory. Its chunks have their sizes, and no places in a store yet.

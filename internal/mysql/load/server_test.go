@@ -151,6 +151,16 @@ func many(t *testing.T) *handmade {
 	last := h.chunk(t, doomed(40000))
 	data.Deltas = []snapshot.Delta{{Deletes: &deletes, Upserts: &upserts}, {Deletes: &last}}
 	h.table(table, 29999, data)
+	summary := &h.manifest.Tables[0] // of the chunks so far
+	for _, id := range []int{5, 6} {
+		gone := numberedRow(table, id, strings.Repeat("a word of some length and tabs\t", 20)+strconv.Itoa(id))
+		summary.Sum.Remove(gone)
+		summary.Bytes -= int64(len(gone))
+	}
+	six := numberedRow(table, 6, "six")
+	summary.Sum.Add(six)
+	summary.Bytes += int64(len(six))
+	h.manifest.Totals.Bytes = summary.Bytes
 	h.seal(t)
 	return h
 }
@@ -210,7 +220,7 @@ func TestARestoreGoesOn(t *testing.T) {
 	var calls atomic.Int32
 	down := errors.New("the store is down")
 	h.inject(func() error {
-		if calls.Add(1) > 29 {
+		if calls.Add(1) > 32 {
 			return down
 		}
 		return nil

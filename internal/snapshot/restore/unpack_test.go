@@ -3,8 +3,10 @@ package restore
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -82,6 +84,18 @@ func TestABaseOfThePublicKeyIsCopiedVerifiedAndUnpacked(t *testing.T) {
 		require.NoError(t, err)
 		assert.True(t, string(have) == string(body), name)
 	}
+
+	catalog, err := snapshot.LoadCatalog(ctx, far, codec, m)
+	require.NoError(t, err)
+	for _, file := range catalog.Tables {
+		slices.Reverse(file.Chunks)
+	}
+	plain, err := json.Marshal(catalog)
+	require.NoError(t, err)
+	swapped := plan.Choice
+	swapped.Manifest.Catalog, err = snapshot.PutSealed(ctx, far, codec, m.Catalog.Key+"-swapped", plain)
+	require.NoError(t, err)
+	require.ErrorIs(t, swapped.Unpack(ctx, t.TempDir(), Options{}), snapshot.ErrDamaged, "two chunks of a file are swapped")
 
 	packs, err := far.List(ctx, snapshot.DataPrefix("shop", m.ID)+"f")
 	require.NoError(t, err)
