@@ -137,7 +137,7 @@ func (c *cli) exportBackup(ctx context.Context, product string, e exportFlags) e
 	done.Exported, err = dump.Export{Dir: e.dir, Progress: progress}.Write(ctx, choice, contents)
 	line.end()
 	if err != nil && ctx.Err() == nil {
-		if failed := failedCheck(err, product, choice, e.point); failed != nil {
+		if failed := failedCheck(fmt.Errorf("nothing was exported: %w", err), product, choice, e.point); failed != nil {
 			return failed
 		}
 	}
