@@ -3,6 +3,7 @@ package differential
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // alter changes the definition of a table, puts another in its place, or defines a stored program anew.
@@ -43,11 +44,17 @@ func (w *site) alterColumns(t *table) {
 		w.try(alter + "ADD " + w.generatedColumn())
 	case 7:
 		w.try(alter + "ADD INDEX " + w.newName("i") + pick(w.dice, " (n)", " (n DESC)", " ((n + 1))", " (n) INVISIBLE"))
-	case 8:
-		w.try(alter + "CONVERT TO CHARACTER SET utf8mb4 COLLATE " + pick(w.dice, "utf8mb4_0900_ai_ci", "utf8mb4_unicode_ci"))
+	case 8: // MySQL does not convert the members of ENUM and SET, and cannot show the definition afterwards
+		if !slices.ContainsFunc(t.columns, column.hasMembers) {
+			w.try(alter + "CONVERT TO CHARACTER SET utf8mb4 COLLATE " + pick(w.dice, "utf8mb4_0900_ai_ci", "utf8mb4_unicode_ci"))
+		}
 	default:
 		w.try(pick(w.dice, alter+"FORCE", alter+"MODIFY n BIGINT NOT NULL", "OPTIMIZE TABLE "+t.name))
 	}
+}
+
+func (c column) hasMembers() bool {
+	return strings.HasPrefix(c.sql, "ENUM") || strings.HasPrefix(c.sql, "SET")
 }
 
 // alterPartition removes rows without a row event, and leaves the definition as it is.
