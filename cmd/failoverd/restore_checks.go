@@ -74,6 +74,9 @@ func failedCheck(err error, product string, choice restore.Choice, r restoreFlag
 	default:
 		e.hint = fmt.Sprintf("to go around the damage, %srepeat the command with %s%s", first, from(choice.Earlier), alone)
 	}
+	if r.into+r.dir == "" {
+		e.hint = "nothing was exported: " + e.hint
+	}
 	if first != "" && restore.IsDamage(err) {
 		e.hint += ". If you can repair the store instead, run the same command again to continue"
 	}
