@@ -187,7 +187,7 @@ var homes = map[string][]string{
 		"testenv/benchclients",
 		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
 	"database/sql": {
-		"internal/mysql/variables",
+		"internal/mysql/variables", "testenv/e2e",
 		"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest", "testenv/benchsnapshot",
 		"internal/mysql/checksum", "testenv/soak", "testenv", "testenv/stage", "testenv/benchproxy", "testenv/campaign", "testenv/demo",
 		"testenv/benchclients",
