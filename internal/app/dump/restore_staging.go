@@ -50,8 +50,8 @@ func makeUsable(ctx context.Context, cfg mysql.Config, dir string, report *resto
 		if err := load.MakeRoot(ctx, cfg, password); err != nil {
 			return fmt.Errorf("create root@localhost: %w", err)
 		}
-		report.Notes = append(report.Notes, snapshot.Note{Text: "the only account that can log in is root@localhost. Its new password is in " +
-			file + ", which mysql takes with --defaults-extra-file"})
+		report.Notes = append(report.Notes, snapshot.Note{Text: "the only account that can log in is root, at localhost and 127.0.0.1. " +
+			"Its new password is in " + file + ", which mysql takes with --defaults-extra-file"})
 	}
 	notes, err := load.MakeStandIns(ctx, cfg)
 	report.Notes = append(report.Notes, notes...)

@@ -26,9 +26,9 @@ const (
 	// readAllSQL is for views in databases that a replay creates: a view on a view is only made if the other's definer may read.
 	readAllSQL = "GRANT SELECT, EXECUTE, SHOW VIEW ON *.* TO %s"
 	// The administrator may exist as a stand-in.
-	makeRootSQL   = "CREATE USER IF NOT EXISTS root@localhost IDENTIFIED BY RANDOM PASSWORD"
-	rootLogsInSQL = `ALTER USER root@localhost IDENTIFIED BY ? ACCOUNT UNLOCK ATTRIBUTE '{"failoverd": null}'`
-	allToRootSQL  = "GRANT ALL ON *.* TO root@localhost WITH GRANT OPTION"
+	makeRootSQL   = "CREATE USER IF NOT EXISTS %s IDENTIFIED BY RANDOM PASSWORD"
+	rootLogsInSQL = `ALTER USER %s IDENTIFIED BY ? ACCOUNT UNLOCK ATTRIBUTE '{"failoverd": null}'`
+	allToRootSQL  = "GRANT ALL ON *.* TO %s WITH GRANT OPTION"
 )
 
 // MakeStandIns creates the definers that a server lacks because it was restored without accounts, so that its views, routines and
@@ -70,10 +70,18 @@ func makeStandIns(ctx context.Context, cn *sql.Conn, coming []string) (all []str
 	return all, err
 }
 
-// MakeRoot gives a server without accounts the administrator root@localhost.
+// MakeRoot gives a server without accounts the administrator root, for its socket and for 127.0.0.1: under
+// skip_name_resolve, localhost is the socket alone.
 func MakeRoot(ctx context.Context, cfg mysql.Config, password string) error {
 	return unlogged(ctx, cfg, func(cn *sql.Conn) error {
-		return errors.Join(exec(ctx, cn, makeRootSQL), hushed(exec(ctx, cn, rootLogsInSQL, password)), exec(ctx, cn, allToRootSQL))
+		for _, root := range []string{"root@localhost", "root@'127.0.0.1'"} {
+			err := errors.Join(execf(ctx, cn, makeRootSQL, root), hushed(exec(ctx, cn, fmt.Sprintf(rootLogsInSQL, root), password)),
+				execf(ctx, cn, allToRootSQL, root))
+			if err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 

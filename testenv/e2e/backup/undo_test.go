@@ -145,7 +145,7 @@ func TestPartsAndStagingServers(t *testing.T) {
 		client, err := os.ReadFile(filepath.Join(dir, "root.cnf"))
 		require.NoError(t, err)
 		db := startedFor(t, dir, "root", string(regexp.MustCompile(`password="(.*)"`).FindSubmatch(client)[1]))
-		assert.Equal(t, []string{"root"}, column(t, db, "SELECT User FROM mysql.user WHERE account_locked = 'N'"))
+		assert.Equal(t, []string{"root"}, column(t, db, "SELECT DISTINCT User FROM mysql.user WHERE account_locked = 'N'"))
 		assert.Empty(t, column(t, db, "SELECT EVENT_NAME FROM information_schema.EVENTS"))
 		assert.Equal(t, []string{"5", "6"}, column(t, db, "SELECT n FROM a.above ORDER BY n"))
 	})
