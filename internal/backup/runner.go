@@ -51,7 +51,6 @@ type Runner struct {
 	logDamage map[string]damagedLog // by place
 	swept     map[string]time.Time
 	marks     map[string]*snapshot.Marks
-	damaged   map[string]bool      // IDs of snapshots in which a scrub found damage
 	refused   map[string]bool      // by place: it refused a snapshot, and none was copied to it since
 	scrubs    map[string]logScrubs // by place
 }
@@ -89,7 +88,7 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 	source := c.witnessed(t, manifests)
 	r := snapshot.TakeRequest{Source: source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
 		Timeline: line.Last().Number, Epoch: placed.Epoch, Server: c.Server, Workers: c.Workers,
-		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.wholeParent(ctx, p, c.parentIn(manifests)), Changes: c.Changes, Full: t.Full,
+		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.wholeParent(ctx, p, parentIn(manifests)), Changes: c.Changes, Full: t.Full,
 		DisabledEvents: t.DisabledEvents,
 		Diverged: func(point snapshot.About) topology.GTIDSet {
 			return diverged(line.Last(), placed.Epoch, point, t.Empty, manifests).Union(source.errantIn(ctx, point, t.Physical))
@@ -108,16 +107,16 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 }
 
 // parentIn returns the newest snapshot that an incremental one can build on, or nil.
-func (c *Runner) parentIn(manifests []snapshot.Manifest) *snapshot.Manifest {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func parentIn(manifests []snapshot.Manifest) *snapshot.Manifest {
 	for _, m := range slices.Backward(manifests) {
-		if c.damaged[m.ID] {
-			return nil // older ones may share what is damaged, and so would its copy in another store
+		if !m.Logical() || !m.Diverged.Empty() {
+			continue
 		}
-		if m.Logical() && m.Diverged.Empty() {
-			return &m
+		// Snapshots that go back to the same full one share pieces.
+		if slices.ContainsFunc(manifests, func(o snapshot.Manifest) bool { return o.Damage != "" && o.Logical() && !o.Point.Before(m.FullAt) }) {
+			return nil
 		}
+		return &m
 	}
 	return nil
 }

@@ -54,7 +54,9 @@ func (c *Runner) scrubSnapshots(ctx context.Context, p snapshot.NamedStore) []er
 		case damage != "" && m.Physical:
 			errs = append(errs, fmt.Errorf("physical base %s: %s", m.ID, damage))
 		case damage != "":
-			errs = append(errs, c.noteDamaged(p, m, damage))
+			err = fmt.Errorf("snapshot %s: %s", m.ID, damage)
+			c.noteLogDamage(p.Name, err)
+			errs = append(errs, err)
 		}
 	}
 	return errs
@@ -75,19 +77,6 @@ func (c *Runner) damageOf(ctx context.Context, p snapshot.NamedStore, m snapshot
 		return report.Damages[0].String(), nil
 	}
 	return "", err
-}
-
-// noteDamaged keeps the next snapshot from building on m, and has it taken at once. It returns the damage as an error.
-func (c *Runner) noteDamaged(p snapshot.NamedStore, m snapshot.Manifest, damage string) error {
-	c.mu.Lock()
-	if c.damaged == nil {
-		c.damaged = map[string]bool{}
-	}
-	c.damaged[m.ID] = true
-	c.mu.Unlock()
-	err := fmt.Errorf("snapshot %s: %s", m.ID, damage)
-	c.noteLogDamage(p.Name, err)
-	return err
 }
 
 // logScrubs is how far the scrubs of a store's binary log are.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"filippo.io/age"
 	"github.com/hashicorp/go-hclog"
@@ -87,14 +88,29 @@ func TestScrubsReadTheOlderLogInTurn(t *testing.T) {
 	assert.ErrorContains(t, runner.Scrub(t.Context()), "segments 5 to 5 of the binary log are missing")
 }
 
-func TestADamagedSnapshotIsFollowedByAFullOne(t *testing.T) {
+func TestSnapshotThatFailedVerificationIsNoParentInAnyProcess(t *testing.T) {
 	runner, near, _ := scrubbed(t, plainLife(t, 1))
-	listed, _ := runner.Repository.ListIn(t.Context(), runner.Repository.Places[0])
-	require.NotNil(t, runner.parentIn(listed))
-	spoil(t, near, listed[len(listed)-1].Catalog.Key)
-	require.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+listed[len(listed)-1].ID)
-	assert.Nil(t, runner.parentIn(listed))
-	assert.NotEmpty(t, runner.Survey(t.Context()).Bases["near"].Damage)
+	place := runner.Repository.Places[0]
+	list := func() []snapshot.Manifest {
+		listed, errs := runner.Repository.Only(place).ListIn(t.Context(), place)
+		require.Empty(t, errs)
+		return listed
+	}
+	newest := *parentIn(list())
+	whole, err := near.Get(t.Context(), newest.Catalog.Key)
+	require.NoError(t, err)
+	spoil(t, near, newest.Catalog.Key)
+	require.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+newest.ID)
+	assert.Nil(t, parentIn(list()))
+	assert.Contains(t, runner.Survey(t.Context()).Damaged, newest.ID)
+	_, m, err := runner.Repository.Only(place).Find(t.Context(), newest.ID, time.Time{})
+	require.NoError(t, err, "a restore may still try it")
+	assert.NotEmpty(t, m.Damage)
+
+	_, err = near.Put(t.Context(), newest.Catalog.Key, whole.Body, object.Always)
+	require.NoError(t, err)
+	require.NoError(t, runner.Scrub(t.Context()))
+	assert.NotNil(t, parentIn(list()), "it was repaired")
 }
 
 func TestScrubFindsLostDeltaPieces(t *testing.T) {

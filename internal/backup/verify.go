@@ -11,8 +11,18 @@ import (
 
 // VerifySnapshot reads a snapshot from one store alone, beginning with its manifest. Damage is in the report, and the error says
 // why not all could be read: object.ErrNotFound if the store lacks the snapshot. "backup verify" and the scrub both make this check.
+// It marks a damaged snapshot in the store, so that it is shown as damaged and nothing builds on it.
 func VerifySnapshot(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore, id string,
-	deep bool) (snapshot.VerifyReport, error) {
+	deep bool) (report snapshot.VerifyReport, err error) {
+	defer func() {
+		if err != nil && len(report.Damages) == 0 {
+			return
+		}
+		if failed := snapshot.MarkDamage(ctx, p.Store, repository.Product, report); failed != nil && len(report.Damages) > 0 {
+			report.Damages = append(report.Damages, snapshot.Damage{What: "it could not be marked as damaged in the store, so the next " +
+				"snapshot may build on it: " + failed.Error()})
+		}
+	}()
 	m, err := snapshot.Load(ctx, p.Store, repository.Codec, repository.Product, id)
 	if errors.Is(err, snapshot.ErrDamaged) {
 		return snapshot.VerifyReport{ID: id, Deep: deep, Damages: []snapshot.Damage{{What: err.Error()}}}, nil
@@ -20,7 +30,7 @@ func VerifySnapshot(ctx context.Context, repository *snapshot.Repository, p snap
 	if err != nil {
 		return snapshot.VerifyReport{}, err
 	}
-	report, err := snapshot.Verify(ctx, p.Store, repository.Codec, m, deep)
+	report, err = snapshot.Verify(ctx, p.Store, repository.Codec, m, deep)
 	if errors.Is(err, snapshot.ErrDamaged) {
 		err = nil
 	}

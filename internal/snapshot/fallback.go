@@ -12,7 +12,7 @@ import (
 
 // Load returns the whole manifest of a listed snapshot, from the first place where it can be read, and the store to read the
 // snapshot from. Read takes a piece that is damaged or missing in that store from the next one, and tells Warn.
-// Of a snapshot with Damage it returns the manifest, for those who show or verify it, and ErrDamaged.
+// Of a snapshot that lost pieces it returns the manifest, for those who show or verify it, and ErrDamaged.
 func (d *Repository) Load(ctx context.Context, s StoredSnapshot) (NamedStore, Manifest, error) {
 	var failures []error
 	for _, name := range s.Places {
@@ -23,7 +23,7 @@ func (d *Repository) Load(ctx context.Context, s StoredSnapshot) (NamedStore, Ma
 			continue
 		}
 		m.Diverged, m.Damage = s.Diverged, s.Damage // the listing knows these
-		if m.Damage != "" {
+		if m.Damage != "" && !s.marked {            // else other tables may be whole, or another store may have the piece
 			return p, m, fmt.Errorf("snapshot %s: %w: %s", m.ID, ErrDamaged, m.Damage)
 		}
 		if len(d.Places) == 1 {

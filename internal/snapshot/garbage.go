@@ -77,6 +77,8 @@ func (v sweepView) garbage() []object.Entry {
 			if goes = age >= drillsKept && drills > leastDrillsKept; goes {
 				drills--
 			}
+		case "damaged":
+			goes = !slices.ContainsFunc(v.entries, func(m object.Entry) bool { return m.Key == ManifestKey(v.product, rest) })
 		case "leases":
 			goes = age >= leasesKept
 		}

@@ -60,8 +60,9 @@ type Manifest struct {
 	// Checked says that its objects were read back before it was listed, and that its deltas say what they replace.
 	// Releases up to 0.3.0 did neither.
 	Checked bool `json:"checked,omitempty"`
-	// Damage says why the snapshot cannot be restored, from any store. It is not stored: a listing finds it out.
+	// Damage says why the snapshot cannot be restored whole. It is not stored: a listing finds it out.
 	Damage string `json:"damage,omitempty"`
+	marked bool   // it is known only from a mark, see MarkDamage
 	// Encrypted says whether it is, and Recipients for which public keys. Releases up to 0.3.0 did not record these.
 	Encrypted  bool     `json:"encrypted,omitempty"`
 	Recipients []string `json:"recipients,omitempty"`

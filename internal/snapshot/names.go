@@ -18,6 +18,7 @@ import (
 //	shipped/…               until when there are all
 //	cuts/[tN-]EPOCH.json    where the history of an epoch ends
 //	cuts/tN-timeline.json   the parent of a timeline, and the fork
+//	damaged/ID              a verification found the snapshot damaged in this store
 //	drills/ID.json          reports of drills
 //	leases/KIND/…           who uses what, so that a sweep leaves it alone
 //	policy.json             retention, recipients, object lock and stores

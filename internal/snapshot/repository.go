@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -58,7 +57,7 @@ func (d *Repository) List(ctx context.Context) ([]StoredSnapshot, []error) {
 				all = append(all, StoredSnapshot{Manifest: m})
 				at = len(all) - 1
 			}
-			all[at].Damage = cmp.Or(all[at].Damage, m.Damage) // a store may lack the catalog that shows it
+			all[at].joinDamage(m)
 			all[at].Places = append(all[at].Places, p.Name)
 		}
 	}
@@ -80,6 +79,10 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 	if err != nil {
 		errs = append(errs, err)
 	}
+	marks, err := damageMarks(ctx, p.Store, d.Product)
+	if err != nil {
+		errs = append(errs, err)
+	}
 	now := map[string]Manifest{}
 	var out []Manifest
 	for _, id := range ids {
@@ -93,6 +96,9 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 			}
 		}
 		now[id] = m
+		if marks[id] && m.Damage == "" {
+			m.Damage, m.marked = markedDamage, true
+		}
 		// What did not survive a later promotion was not known when it was taken.
 		m.Diverged = m.Diverged.Union(timelines.divergedSince(m))
 		out = append(out, m)
