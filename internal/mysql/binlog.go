@@ -112,14 +112,15 @@ func (c Config) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield 
 	}
 }
 
-// IsPurged says whether an error of ReadBinlog means that the server no longer has, or
-// never had, what was asked for: error 1236, ER_SOURCE_FATAL_ERROR_READING_BINLOG, with
-// that word. The same number says that a log cannot be read at the moment, or by this reader.
+// IsPurged says whether an error of ReadBinlog means that the server no longer has, or never had, what was asked for.
 func IsPurged(err error) bool {
-	var refusal *gomysql.MyError
-	return errors.As(err, &refusal) && refusal.Code == gomysql.ER_MASTER_FATAL_ERROR_READING_BINLOG &&
-		strings.Contains(refusal.Message, "purged")
+	_, is := errors.AsType[purgedError](err)
+	return is
 }
+
+// purgedError is error 1236, ER_SOURCE_FATAL_ERROR_READING_BINLOG, with the word "purged". The same number says that a log cannot
+// be read at the moment, or by this reader.
+type purgedError struct{ error }
 
 // dialerOf makes connections that end with ctx, which the library does not take.
 func dialerOf(ctx context.Context) func(context.Context, string, string) (net.Conn, error) {
@@ -150,10 +151,12 @@ func binlogError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.As(err, &refusal):
-		return err
+	case !errors.As(err, &refusal):
+		return fmt.Errorf("%w: %w", promote.ErrUnreachable, err)
+	case refusal.Code == gomysql.ER_MASTER_FATAL_ERROR_READING_BINLOG && strings.Contains(refusal.Message, "purged"):
+		return purgedError{err}
 	}
-	return fmt.Errorf("%w: %w", promote.ErrUnreachable, err)
+	return err
 }
 
 // Columns implements errant.Source.

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -261,7 +262,8 @@ func TestTheBinaryLogEndsInBoundedTime(t *testing.T) {
 
 func TestNotEveryUnreadableLogIsPurged(t *testing.T) {
 	says := func(message string) error {
-		return fmt.Errorf("read: %w", &gomysql.MyError{Code: gomysql.ER_MASTER_FATAL_ERROR_READING_BINLOG, Message: message})
+		refusal := &gomysql.MyError{Code: gomysql.ER_MASTER_FATAL_ERROR_READING_BINLOG, Message: message}
+		return conn.WrapError("read", binlogError(t.Context(), refusal), "d") // a password that is part of "purged"
 	}
 	assert.True(t, IsPurged(says("Cannot replicate because the source purged required binary logs.")))
 	assert.True(t, IsPurged(says("The replica is connecting using CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 1, "+

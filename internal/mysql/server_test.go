@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -183,6 +184,18 @@ func TestWaitEndsWithTheAppliersError(t *testing.T) {
 	assert.Contains(t, err.Error(), "1062")
 	assert.NotErrorIs(t, err, promote.ErrNotYet)
 	assert.Less(t, time.Since(began), 10*time.Second)
+}
+
+func TestRedactionKeepsKindOfError(t *testing.T) {
+	for _, number := range []uint16{conn.CodeAccessDenied, conn.CodeSyntax} {
+		assert.Equal(t, number, conn.ErrorNumber(conn.WrapError("clone", &mysqldriver.MySQLError{Number: number, Message: "denied"}, "d")))
+	}
+	assert.ErrorIs(t, conn.WrapError("follow", fmt.Errorf("busy: %w", promote.ErrNotYet), "b"), promote.ErrNotYet)
+	assert.ErrorIs(t, conn.WrapError("read", binlogError(t.Context(), errors.New("bad connection")), "d"), promote.ErrUnreachable)
+}
+
+func TestRedactionRemovesEverySecret(t *testing.T) {
+	assert.EqualError(t, conn.WrapError("follow", errors.New("'top' or 'top secret'"), "top", "", "top secret"), "follow: '***' or '***'")
 }
 
 func TestErrorsHoldNoSecrets(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -61,15 +62,26 @@ func WrapError(op string, err error, secrets ...string) error {
 		return fmt.Errorf("%s: %w: %w", op, promote.ErrUnreachable, err)
 	}
 	if ErrorNumber(err) == CodeSyntax && len(secrets) > 0 {
-		return fmt.Errorf("%s: the server refused the statement's syntax (error %d)", op, CodeSyntax)
+		return &redactedError{fmt.Sprintf("%s: the server refused the statement's syntax (error %d)", op, CodeSyntax), err}
 	}
-	for _, secret := range secrets {
-		if secret != "" && strings.Contains(err.Error(), secret) {
-			return fmt.Errorf("%s: %s", op, strings.ReplaceAll(err.Error(), secret, "***"))
+	text := err.Error()
+	longestFirst := func(a, b string) int { return len(b) - len(a) } // one secret may be part of another
+	for _, secret := range slices.SortedFunc(slices.Values(secrets), longestFirst) {
+		if secret != "" {
+			text = strings.ReplaceAll(text, secret, "***")
 		}
 	}
-	return fmt.Errorf("%s: %w", op, err)
+	return &redactedError{op + ": " + text, err}
 }
+
+// redactedError has a text without secrets. Its cause may hold them: that is for errors.Is and errors.As, never to be shown.
+type redactedError struct {
+	text  string
+	cause error
+}
+
+func (e *redactedError) Error() string { return e.text }
+func (e *redactedError) Unwrap() error { return e.cause }
 
 // NoAnswer reports whether err is a network failure, a timeout, a cancellation or a server shutdown.
 func NoAnswer(err error) bool {
