@@ -25,6 +25,8 @@ type Policy struct {
 	Plain      bool     `json:"plain,omitempty"`
 	// Stores are all stores of the backups, the preferred one first.
 	Stores []PolicyStore `json:"stores,omitempty"`
+	// Unconfirmed are the further stores that a copied or moved store named. They may belong to the original, and are not used.
+	Unconfirmed []PolicyStore `json:"unconfirmed,omitempty"`
 	// Here is the URL of the store in which this copy lies, as its writer knew it.
 	Here string `json:"here,omitempty"`
 	// Changed is when the policy last changed, and Weakened when a person last gave a part of it up.
@@ -85,6 +87,8 @@ func WriteProductPolicy(ctx context.Context, store object.Store, product string,
 // Address says in the watchers' store where a product's backups are, if they have a store of their own. A new dump host looks there.
 type Address struct {
 	URL string `json:"url"`
+	// Here is the URL of the watchers' store, as the writer knew it.
+	Here string `json:"here,omitempty"`
 }
 
 func addressKey(product string) string { return Prefix(product) + "address.json" }
@@ -122,6 +126,8 @@ func (p Policy) String() string {
 type FoundPolicy struct {
 	// Policy is nil if the store has none that can be read.
 	Policy *Policy
+	// Copied says that Policy was written to another store: this one is a copy of that, or was moved.
+	Copied bool
 	// Err says why it is not known what the store holds. It is ErrDamaged for a damaged policy.
 	Err error
 	// Newest is the name of the newest snapshot, empty without one, and Encrypted says whether it is.

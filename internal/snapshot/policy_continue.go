@@ -44,6 +44,8 @@ type Continuation struct {
 	// Weaker has a sentence for each value of the configuration that is not applied. Unknown says why the retention is not known.
 	Weaker  []string
 	Unknown string
+	// Warnings have a sentence for each thing that a person should decide.
+	Warnings []string
 	// Unread says that the retention is not known because a store or its policy cannot be read.
 	Unread bool
 	// Halt says why no backup may be written: it would be a plain one where encrypted ones may be meant.
@@ -108,8 +110,9 @@ func (k *continuing) unread() (errs error) {
 }
 
 // stores are the configured ones with the stronger object lock each, and then the stored ones that the configuration leaves out.
+// A copy cannot be told from a moved store, so the stores that either names are unconfirmed until a configuration names them.
 func (k *continuing) stores(was Policy) {
-	stores, left := slices.Clone(k.Stores), slices.Clone(was.Stores)
+	stores, left := slices.Clone(k.Stores), slices.Concat(was.Stores, was.Unconfirmed)
 	matched := make([]bool, len(stores))
 	for _, same := range []func(configured, stored PolicyStore) bool{
 		func(c, s PolicyStore) bool { return c.URL == s.URL },
@@ -124,7 +127,12 @@ func (k *continuing) stores(was Policy) {
 		}
 	}
 	if !k.weakens(PartStores) {
+		copied := slices.ContainsFunc(k.Stores, func(s PolicyStore) bool { return k.found[s.URL].Copied })
 		for _, s := range left {
+			if copied || hasStore(was.Unconfirmed, s) {
+				k.withhold(s)
+				continue
+			}
 			for slices.ContainsFunc(stores, func(other PolicyStore) bool { return other.Name == s.Name }) {
 				s.Name += "-2"
 			}
@@ -132,6 +140,17 @@ func (k *continuing) stores(was Policy) {
 		}
 	}
 	k.Policy.Stores = stores
+}
+
+func (k *continuing) withhold(s PolicyStore) {
+	k.Policy.Unconfirmed = append(k.Policy.Unconfirmed, s)
+	k.Warnings = append(k.Warnings, fmt.Sprintf("store %s (%s) gets no backups: only the policy of a copied or moved store names it. "+
+		"If this host replaces the original dump host, add the store to dump.yaml. Otherwise, as in a rehearsal, %s gives it up",
+		s.Name, s.URL, weakenCommand(PartStores)))
+}
+
+func hasStore(stores []PolicyStore, s PolicyStore) bool {
+	return slices.ContainsFunc(stores, func(other PolicyStore) bool { return other.URL == s.URL })
 }
 
 func (k *continuing) lock(s PolicyStore, stored ObjectLock) ObjectLock {
@@ -176,6 +195,11 @@ func (k *continuing) encryption(was Policy) {
 	case k.weakens(PartEncryption), was.Plain: // an identity only opens the older backups then
 	default:
 		p.Recipients = was.RecipientsWith(k.OfIdentity)
+		if len(k.OfIdentity) > 0 && len(p.Recipients) > 1 {
+			k.Warnings = append(k.Warnings, fmt.Sprintf("backups are encrypted for each of %s: an identity (here %s) removes no stored key. "+
+				"To drop an old key, name only those to keep as encryption.recipients in dump.yaml, and restart the service",
+				strings.Join(p.Recipients, ", "), strings.Join(k.OfIdentity, ", ")))
+		}
 	}
 	if len(p.Recipients) > 0 {
 		return
@@ -228,7 +252,7 @@ func MergePolicies(found map[string]FoundPolicy, last *Policy) *Policy {
 		return cmp.Or(b.Weakened.Compare(a.Weakened), b.Changed.Compare(a.Changed), strings.Compare(a.Here, b.Here))
 	})
 	p := copies[0]
-	p.Here, p.Stores = "", slices.Clone(p.Stores)
+	p.Here, p.Stores, p.Unconfirmed = "", slices.Clone(p.Stores), slices.Clone(p.Unconfirmed)
 	for _, older := range copies[1:] {
 		p.Retention = cmp.Or(p.Retention, older.Retention)
 		if len(p.Recipients) == 0 && !p.Plain {
@@ -240,7 +264,15 @@ func MergePolicies(found map[string]FoundPolicy, last *Policy) *Policy {
 		if older.Retention != nil {
 			p.Retention = new(p.Retention.Longer(*older.Retention))
 		}
+		for _, s := range older.Unconfirmed {
+			if !hasStore(p.Stores, s) && !hasStore(p.Unconfirmed, s) {
+				p.Unconfirmed = append(p.Unconfirmed, s)
+			}
+		}
 		for _, s := range older.Stores {
+			if hasStore(p.Unconfirmed, s) {
+				continue
+			}
 			same := slices.IndexFunc(p.Stores, func(other PolicyStore) bool { return other.URL == s.URL })
 			if same >= 0 {
 				p.Stores[same].Lock = p.Stores[same].Lock.stronger(s.Lock)
@@ -266,7 +298,7 @@ func (p Policy) RecipientsWith(others []string) []string {
 // Equal reports whether both govern backups alike, and go back to the same weakening.
 func (p Policy) Equal(other Policy) bool {
 	return p.Keeps() == other.Keeps() && slices.Equal(p.Recipients, other.Recipients) && p.Plain == other.Plain &&
-		slices.Equal(p.Stores, other.Stores) && p.Weakened.Equal(other.Weakened)
+		slices.Equal(p.Stores, other.Stores) && slices.Equal(p.Unconfirmed, other.Unconfirmed) && p.Weakened.Equal(other.Weakened)
 }
 
 // Keeps returns the policy's retention, or UnknownRetention.

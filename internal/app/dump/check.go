@@ -32,7 +32,7 @@ func (s *Setup) Check(ctx context.Context) Findings {
 // checkPolicy decides the policy without storing it, and tests its stores and keys.
 func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
 	s.policy = s.policies.decide(ctx, nil)
-	f.Problems = s.policy.Weaker
+	f.Problems, f.Warnings = s.policy.Weaker, s.policy.Warnings
 	if s.policy.Halt != nil {
 		f.Problems = append(f.Problems, s.policy.Halt.Error())
 	} else {

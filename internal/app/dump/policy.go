@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -126,6 +127,7 @@ func (p *policyStores) find(ctx context.Context, stores []snapshot.PolicyStore) 
 	for range stores {
 		select {
 		case a := <-answers:
+			a.Copied = a.Policy != nil && a.Policy.Here != "" && !s3.SameStore(a.Policy.Here, a.url)
 			found[a.url] = a.FoundPolicy
 			if hurry && (a.Policy != nil || a.Newest != "" || a.Err == nil && a.url == stores[0].URL) {
 				patience.Reset(policyPatience)

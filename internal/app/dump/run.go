@@ -99,6 +99,11 @@ func (s *Setup) logPolicy(next snapshot.Continuation) {
 			s.Log.Warn("the configuration is weaker than the backups' policy", "what", text)
 		}
 	}
+	for _, text := range next.Warnings {
+		if !slices.Contains(s.policy.Warnings, text) {
+			s.Log.Warn("the backups' policy needs a decision", "what", text)
+		}
+	}
 	for _, store := range next.Policy.Stores[len(s.cfg.Stores):] {
 		if !slices.Contains(s.policy.Policy.Stores, store) {
 			s.Log.Info("the backups' policy has a further store", "store", store.Name, "url", store.URL)

@@ -37,13 +37,21 @@ func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backup
 		}
 		return backups{store: url, keys: h.StoreKeys, hasKeys: isBucket(url) && h.StoreKeys != api.StoreKeys{}}
 	}
-	earlier := at(grant.Store)
+	earlier, usual := at(grant.Store), grant.Store
 	if store := watchers.existing(ctx); store != nil {
 		if address, err := snapshot.ReadAddress(ctx, store, h.product); err == nil {
 			earlier = at(address.URL)
+			if address.Here == "" || s3.SameStore(address.Here, grant.Store) {
+				usual = address.URL
+			} else if h.BackupStore == "" && !s3.SameStore(address.URL, usual) {
+				text := fmt.Sprintf("Backups go to %s, not to %s: the watchers' store is a copy or was moved. If the original "+
+					"installation is gone, name that store with --backup-store or in dump.yaml.", usual, address.URL)
+				p.note("%s", text)
+				h.outcome = append(h.outcome, text)
+			}
 		}
 	}
-	b := at(cmp.Or(h.BackupStore, earlier.store))
+	b := at(cmp.Or(h.BackupStore, usual))
 	policy, unread := b.policy(ctx, h.product)
 	if b.store != earlier.store {
 		if policy == nil && !unread {
@@ -62,7 +70,14 @@ func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backup
 	}
 	p.note("The backups in %s continue with their policy: %s.", b.store, policy)
 	b.encryption.Recipients = policy.RecipientsWith(h.Encryption.Recipients)
-	if len(policy.Stores) > 1 {
+	if len(h.Encryption.Recipients) > 0 && len(b.encryption.Recipients) > max(1, len(policy.Recipients)) {
+		h.outcome = append(h.outcome, "The backups stay encrypted for the earlier keys too. To drop one, remove it from "+
+			"encryption.recipients in dump.yaml, and restart the service.")
+	}
+	if len(policy.Stores) > 1 && policy.Here != "" && !s3.SameStore(policy.Here, b.store) || len(policy.Unconfirmed) > 0 {
+		h.outcome = append(h.outcome, "The policy is of a copied or moved store, so its further stores get no backups. "+
+			"\"failoverd backup run --check\" names them, and says what to do.")
+	} else if len(policy.Stores) > 1 {
 		h.outcome = append(h.outcome, "The backups have further stores. \"failoverd backup run --check\" says whether this host reaches them.")
 	}
 	return b
@@ -87,7 +102,7 @@ func (h *host) planAddress(p *Plan, watchers backups, url string) {
 	p.add("record in the watchers' store where the backups are", func(ctx context.Context) error {
 		store, err := watchers.open(ctx)
 		if err == nil {
-			err = snapshot.WriteAddress(ctx, store, h.product, snapshot.Address{URL: url})
+			err = snapshot.WriteAddress(ctx, store, h.product, snapshot.Address{URL: url, Here: watchers.store})
 		}
 		if err != nil {
 			h.outcome = append(h.outcome, fmt.Sprintf("The next dump server needs --backup-store too, for the watchers' store could not "+

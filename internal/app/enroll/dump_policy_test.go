@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -36,4 +37,22 @@ func TestNewDumpHostContinuesTheBackups(t *testing.T) {
 	moved, _ := backups{store: own}.policy(t.Context(), "shop")
 	assert.Equal(t, &policy, moved)
 	assert.Equal(t, own, enroll(Options{}).Stores[0].URL, "the next host finds that store")
+}
+
+func TestCopiedAddressLeadsNoDumpHostToTheOriginalBackups(t *testing.T) {
+	watchers, copied, own := t.TempDir(), t.TempDir(), "file://"+t.TempDir()
+	enroll := func(dir string, o Options) string {
+		h, plan := &host{Options: o, product: "shop"}, &Plan{}
+		b := h.planBackups(t.Context(), plan, api.Grant{Settings: api.Settings{Store: "file://" + dir}})
+		for _, step := range plan.Steps {
+			require.NoError(t, step.do(t.Context()), step.Text)
+		}
+		return b.store
+	}
+	enroll(watchers, Options{BackupStore: own})
+	require.NoError(t, os.CopyFS(copied, os.DirFS(watchers)))
+	assert.Equal(t, own, enroll(watchers+"/", Options{}))
+	for range 2 {
+		assert.Equal(t, "file://"+copied, enroll(copied, Options{}))
+	}
 }

@@ -1,0 +1,96 @@
+package dump
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// startHost starts a dump service as far as its policy, and returns its log. stores are NAME=PATH, below dir.
+func startHost(t *testing.T, dir, lines string, stores ...string) (*Setup, string) {
+	t.Helper()
+	t.Setenv("POLICY_PASSWORD", "secret")
+	text := "product: shop\nserver: {name: d, addr: \"127.0.0.1:1\"}\nmysql: {user: d, password: {env: POLICY_PASSWORD}}\n" + lines + "\nstores:\n"
+	for _, store := range stores {
+		name, path, _ := strings.Cut(store, "=")
+		text += fmt.Sprintf("  - {name: %s, url: \"file://%s/%s\"}\n", name, dir, path)
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "dump.yaml"), []byte(text), 0o600))
+	cfg, err := config.LoadDump(filepath.Join(dir, "dump.yaml"))
+	require.NoError(t, err)
+	var log bytes.Buffer
+	s, err := Prepare(t.Context(), cfg, &log)
+	require.NoError(t, err)
+	s.continuePolicy(t.Context())
+	return s, log.String()
+}
+
+func TestCopiedStoreAdoptsNoFurtherStore(t *testing.T) {
+	dir := t.TempDir()
+	startHost(t, dir, "retention: {daily: 9000h}", "one=one", "two=two")
+	production, _ := startHost(t, dir, "", "one=./one/")
+	require.Len(t, production.policy.Policy.Stores, 2, "another spelling is no copy")
+	second := func() string {
+		text, err := os.ReadFile(filepath.Join(dir, "two", snapshot.PolicyKey("shop")))
+		require.NoError(t, err)
+		return string(text)
+	}
+	before := second()
+	for _, name := range []string{"copy", "moved"} {
+		require.NoError(t, os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join(dir, "one"))))
+	}
+
+	for range 2 { // the first start rewrites the copy's policy
+		staging, log := startHost(t, dir, "", "staging=copy")
+		assert.Len(t, staging.policy.Policy.Stores, 1)
+		assert.Equal(t, production.policy.Policy.Keeps(), staging.policy.Policy.Keeps())
+		assert.Contains(t, log, "--weaken stores")
+		assert.Len(t, staging.checkPolicy(t.Context()).Warnings, 1)
+	}
+	staging, _ := startHost(t, dir, "", "staging=copy")
+	_, err := staging.Weaken(t.Context(), []snapshot.PolicyPart{snapshot.PartStores})
+	require.NoError(t, err)
+	assert.Empty(t, staging.checkPolicy(t.Context()).Warnings)
+	assert.Equal(t, before, second(), "production's second store is left alone")
+
+	startHost(t, dir, "", "one=moved")
+	startHost(t, dir, "", "one=moved", "two=two")
+	next, _ := startHost(t, dir, "", "one=moved")
+	assert.Len(t, next.policy.Policy.Stores, 2, "a store that was configured once continues")
+	assert.Empty(t, next.policy.Warnings)
+}
+
+func TestReplacedIdentityWarnsOfTheOldKey(t *testing.T) {
+	dir := t.TempDir()
+	newKey := func() string {
+		key, err := age.GenerateX25519Identity()
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "key"), []byte(key.String()+"\n"), 0o600))
+		return key.Recipient().String()
+	}
+	old := newKey()
+	s, _ := startHost(t, dir, "encryption: {identity: key}", "one=one")
+	assert.Empty(t, s.checkPolicy(t.Context()).Warnings)
+
+	fresh := newKey()
+	for range 2 {
+		s, log := startHost(t, dir, "encryption: {identity: key}", "one=one")
+		for _, said := range []string{log, strings.Join(s.checkPolicy(t.Context()).Warnings, "\n")} {
+			assert.Contains(t, said, old)
+			assert.Contains(t, said, "encryption.recipients")
+		}
+	}
+	s, _ = startHost(t, dir, "encryption: {identity: key, recipients: ["+fresh+"]}", "one=one")
+	assert.Equal(t, []string{fresh}, s.policy.Policy.Recipients)
+	assert.Empty(t, s.checkPolicy(t.Context()).Warnings)
+}
