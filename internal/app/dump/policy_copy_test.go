@@ -20,7 +20,8 @@ import (
 func startHost(t *testing.T, dir, lines string, stores ...string) (*Setup, string) {
 	t.Helper()
 	t.Setenv("POLICY_PASSWORD", "secret")
-	text := "product: shop\nserver: {name: d, addr: \"127.0.0.1:1\"}\nmysql: {user: d, password: {env: POLICY_PASSWORD}}\n" + lines + "\nstores:\n"
+	text := "product: shop\nserver: {name: d, addr: \"127.0.0.1:1\"}\nmysql: {user: d, password: {env: POLICY_PASSWORD}}\n" +
+		lines + "\nstores:\n"
 	for _, store := range stores {
 		name, path, _ := strings.Cut(store, "=")
 		text += fmt.Sprintf("  - {name: %s, url: \"file://%s/%s\"}\n", name, dir, path)
