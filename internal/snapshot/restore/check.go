@@ -163,7 +163,7 @@ func (c Choice) compareServer(ctx context.Context, server Readable, older snapsh
 type Defines func(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error)
 
 // compareStored compares the chosen snapshot with the newer one where no server replays the binary log. It trusts the log to
-// explain a changed definition if a statement names the object. defines may be nil if there is no log.
+// explain a changed definition if a statement names the object, or one that it changes with. defines may be nil if there is no log.
 func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, result *Result) error {
 	n := c.newer
 	if n == nil {
@@ -176,16 +176,12 @@ func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, r
 	want, between := o.within(n.schema), c.History.Upto(n.GTIDs)
 	var names, trusted []string
 	for _, d := range compareDefinitions(want, o.within(older), sameSeries(n.Version, c.Manifest.Version)) {
-		scope := binlog.Scope{Tables: []snapshot.TableID{d.id}}
-		switch d.kind {
-		case kindDatabase:
-			scope = binlog.Scope{Databases: []string{d.id.Database}}
-		case kindAccount:
-			scope = binlog.Scope{Users: []string{d.id.Name}}
+		if expired(d, older, n.Point) {
+			continue
 		}
 		logged := false
 		if !between.GTIDs.Empty() {
-			if logged, err = defines(ctx, between, scope); err != nil {
+			if logged, err = defines(ctx, between, causesOf(d, older, n.schema)); err != nil {
 				return err
 			}
 		}

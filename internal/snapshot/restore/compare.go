@@ -56,9 +56,7 @@ func CompareSchemas(want, have snapshot.Schema, own ...string) []Difference {
 	isOwn := func(a snapshot.Account) bool { return slices.Contains(own, a.User+"@"+a.Host) }
 	all = append(all, diffByName(slices.DeleteFunc(slices.Clone(want.Accounts), isOwn),
 		slices.DeleteFunc(slices.Clone(have.Accounts), isOwn),
-		func(a snapshot.Account) Difference {
-			return subject(kindAccount, a.User+"@"+a.Host, snapshot.TableID{Name: a.User})
-		},
+		accountSubject,
 		func(a snapshot.Account) []string {
 			grants := slices.Sorted(slices.Values(a.Grants))
 			return append([]string{hashCreateUser(a.Create), a.DefaultRole}, grants...)
@@ -127,6 +125,10 @@ func hashCreateUser(secret string) string {
 // subject returns a Difference that only names its object.
 func subject(kind, name string, id snapshot.TableID) Difference {
 	return Difference{Of: kind + " " + name, kind: kind, id: id}
+}
+
+func accountSubject(a snapshot.Account) Difference {
+	return subject(kindAccount, a.User+"@"+a.Host, snapshot.TableID{Name: a.User})
 }
 
 // diffByName returns a Difference for each object that is missing, extra or changed in have, compared with want. It pairs objects by

@@ -1,0 +1,122 @@
+package restore
+
+import (
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/cascade"
+)
+
+// causesOf returns the names that a statement may have if it explains a difference between two schemas: the object's own, and
+// those of the objects whose statements change it too.
+func causesOf(d Difference, older, newer snapshot.Schema) binlog.Scope {
+	var others []snapshot.TableID
+	switch d.kind {
+	case kindDatabase:
+		return binlog.Scope{Databases: []string{d.id.Database}}
+	case kindAccount: // CREATE and DROP of a routine grant and revoke its privileges
+		return binlog.Scope{Users: []string{d.id.Name}, Tables: regrantedRoutines(grantsOf(d, older), grantsOf(d, newer))}
+	case kindTable: // a foreign key follows the names of its parent and of the parent's columns
+		if was, is := foreignKeysOf(d.id, older), foreignKeysOf(d.id, newer); len(was) == len(is) && !reflect.DeepEqual(was, is) {
+			for _, key := range slices.Concat(was, is) {
+				others = append(others, key.Parent)
+			}
+		}
+	case "trigger": // it is dropped and renamed with its table
+		if was, is := triggeredBy(objectOf(d, older)), triggeredBy(objectOf(d, newer)); was != "" && was != is {
+			others = append(others, snapshot.TableID{Database: d.id.Database, Name: was})
+		}
+	case "view": // the server prints it differently once it is invalid
+		others = usedBy(objectOf(d, older), older)
+	}
+	return binlog.Scope{Tables: append(others, d.id)}
+}
+
+// objectOf returns the view, routine, trigger or event of a difference. It is the zero value if the schema lacks it.
+func objectOf(d Difference, s snapshot.Schema) snapshot.Object {
+	for _, o := range s.Objects {
+		if o.Kind == d.kind && o.Database == d.id.Database && o.Name == d.id.Name {
+			return o
+		}
+	}
+	return snapshot.Object{}
+}
+
+func foreignKeysOf(id snapshot.TableID, s snapshot.Schema) []cascade.Key {
+	for _, t := range s.Tables {
+		if t.ID() == id {
+			return cascade.KeysOf(id, t.Create)
+		}
+	}
+	return nil
+}
+
+func grantsOf(d Difference, s snapshot.Schema) []string {
+	for _, a := range s.Accounts {
+		if accountSubject(a).Of == d.Of {
+			return a.Grants
+		}
+	}
+	return nil
+}
+
+// regrantedRoutines returns the routines of the grants that only one of the lists has.
+func regrantedRoutines(was, is []string) (routines []snapshot.TableID) {
+	for _, grant := range slices.Concat(was, is) {
+		if slices.Contains(was, grant) && slices.Contains(is, grant) {
+			continue
+		}
+		tokens, _ := sqltext.Tokens(grant, sqltext.Mode{ANSIQuotes: true})
+		for ; len(tokens) > 4; tokens = tokens[1:] {
+			if tokens[0].Is("ON") && tokens[1].Is("PROCEDURE", "FUNCTION") {
+				routines = append(routines, snapshot.TableID{Database: tokens[2].Name(), Name: tokens[4].Name()})
+			}
+		}
+	}
+	return routines
+}
+
+// usedBy returns the tables, views and functions whose names a view has, also through other views.
+func usedBy(view snapshot.Object, s snapshot.Schema) (used []snapshot.TableID) {
+	for texts := []string{view.Create}; len(texts) > 0; texts = texts[1:] {
+		add := func(id snapshot.TableID) bool {
+			found := strings.Contains(texts[0], "`"+strings.ReplaceAll(id.Name, "`", "``")+"`") && !slices.Contains(used, id)
+			if found {
+				used = append(used, id)
+			}
+			return found
+		}
+		for _, t := range s.Tables {
+			add(t.ID())
+		}
+		for _, o := range s.Objects {
+			if (o.Kind == "view" || o.Kind == "function") && add(snapshot.TableID{Database: o.Database, Name: o.Name}) && o.Kind == "view" {
+				texts = append(texts, o.Create)
+			}
+		}
+	}
+	return used
+}
+
+// lastRun finds the end of an event's schedule, and whether the event outlasts it.
+var lastRun = regexp.MustCompile(`(?: (?:AT|ENDS) '([^']+)')? ON COMPLETION (NOT )?PRESERVE`)
+
+// expired reports whether the difference is an event that the server may have dropped by itself until then, which it does not always log.
+func expired(d Difference, older snapshot.Schema, then time.Time) bool {
+	const eastmost = 14 * time.Hour // the schedule is in the event's time zone
+	if d.kind != "event" || !d.Extra {
+		return false
+	}
+	m := lastRun.FindStringSubmatch(objectOf(d, older).Create)
+	if m == nil || m[2] == "" {
+		return false
+	}
+	end, err := time.Parse(time.DateTime, m[1])
+	return err == nil && end.Before(then.Add(eastmost))
+}
