@@ -6,6 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
 
@@ -182,15 +183,26 @@ func (s *statement) rename() search.Kind {
 	}
 	s.accept("TABLE", "TABLES")
 	for more := true; more; more = s.accept(",") {
+		from := len(s.changes)
 		s.table(true)
 		s.accept("TO")
-		s.table(false)
+		s.newName(from)
 	}
 	for i, c := range s.changes { // a name that the statement itself made, to swap two tables, had nothing to lose
 		first := slices.IndexFunc(s.changes, func(o search.Change) bool { return o.Name() == c.Name() })
 		s.changes[i].Destroys = s.changes[first].Destroys
 	}
 	return search.Rename
+}
+
+// newName reads the name that the table of the change at from gets.
+func (s *statement) newName(from int) {
+	to := len(s.changes)
+	if s.table(false); from < to && to < len(s.changes) {
+		was, is := s.changes[from], s.changes[to]
+		s.changes[0].Moves = append(s.changes[0].Moves, search.Move{
+			From: snapshot.TableID{Database: was.Database, Name: was.Table}, To: snapshot.TableID{Database: is.Database, Name: is.Table}})
+	}
 }
 
 // definition reads what follows CREATE, ALTER or DROP.
@@ -258,7 +270,8 @@ func (s *statement) alterTable() search.Kind {
 			continue
 		case clause.Is("RENAME"):
 			s.accept("TO", "AS")
-			s.table(false)
+			s.changes[0].Moves = nil // of several such clauses the last counts
+			s.newName(0)
 			kind = search.Rename
 		case clause.Is("EXCHANGE") && s.past("TABLE"):
 			s.table(true)

@@ -50,6 +50,26 @@ func (g Graph) Add(keys ...Key) {
 	}
 }
 
+// Rename moves the keys from and to a table, as the server does. That also renames the keys whose names it has generated.
+func (g Graph) Rename(from, to snapshot.TableID) {
+	const generated = "_ibfk_"
+	moved := g[from]
+	delete(g, from)
+	g[to] = append(g[to], moved...)
+	for parent, keys := range g {
+		for i := range keys {
+			key := &keys[i]
+			if key.Parent = parent; key.Child != from {
+				continue
+			}
+			key.Child = to
+			if number, found := strings.CutPrefix(key.Name, from.Name+generated); found {
+				key.Name = to.Name + generated + number
+			}
+		}
+	}
+}
+
 // Change says that rows of a table are deleted, or else updated.
 type Change struct {
 	Table   snapshot.TableID

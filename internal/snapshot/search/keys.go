@@ -61,14 +61,17 @@ func (k Keys) follow(first cascade.Change) []Cascade {
 	return found
 }
 
-// redefine adds the keys that a statement makes, and forgets those that it drops or whose tables it renames.
+// redefine adds the keys that a statement makes, forgets those that it drops, and moves those whose tables it renames.
 func (k Keys) redefine(c Change) {
+	if c.Kind == Rename && len(c.Moves) == 0 { // the statement's first change stands for all
+		return
+	}
 	clear(k.reached)
 	id := k.kept(c.id())
 	dropped := droppedConstraints(c.Statement)
 	gone := func(key cascade.Key) bool {
-		if c.Kind == Drop && c.Destroys || c.Kind == Rename {
-			return key.Child == id || c.Kind == Rename && key.Parent == id || c.Table == "" && key.Child.Database == id.Database
+		if c.Kind == Drop && c.Destroys {
+			return key.Child == id || c.Table == "" && key.Child.Database == id.Database
 		}
 		// The name of a key is not known if its statement left it to the server.
 		return key.Child == id && slices.ContainsFunc(dropped,
@@ -77,11 +80,14 @@ func (k Keys) redefine(c Change) {
 	for parent, keys := range k.graph {
 		k.graph[parent] = slices.DeleteFunc(keys, gone)
 	}
-	if c.Table != "" && (c.Kind == Create || c.Kind == Alter) {
+	if c.Table != "" && c.Kind != Drop { // ALTER TABLE may add a key and rename at once
 		for _, key := range cascade.KeysOf(id, c.Statement+")") { // the last clause of ALTER TABLE ends like an item of a table
 			key.Parent = k.kept(key.Parent)
 			k.graph.Add(key)
 		}
+	}
+	for _, m := range c.Moves {
+		k.graph.Rename(k.kept(m.From), k.kept(m.To))
 	}
 }
 

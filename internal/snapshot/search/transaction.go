@@ -34,9 +34,14 @@ type Change struct {
 	Destroys bool `json:"destroys,omitempty"`
 	// Cascades are what foreign keys may have done to other tables because of it. Keys.Mark fills them in.
 	Cascades []Cascade `json:"cascades,omitempty"`
+	// Moves are all renames of a statement, in their order. Only its first change has them.
+	Moves []Move `json:"-"`
 
 	indirect bool // a Filter asked for it only because of its Cascades
 }
+
+// Move is the renaming of one table.
+type Move struct{ From, To snapshot.TableID }
 
 // Cascade is a table in which foreign keys delete or update rows.
 type Cascade struct {

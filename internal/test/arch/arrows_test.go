@@ -78,7 +78,7 @@ var arrows = map[string][]string{
 	"mysql/scratch": {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext",
 		"mysql/variables", "mysql/local", "deploy", "host/capacity", "host/owned"},
 	"mysql/checksum": {"topology", "verify", "mysql", "mysql/conn", "mysql/sqltext"},
-	"mysql/summary":  {"snapshot/binlog", "snapshot/search", "mysql/changes", "mysql/sqltext", "mysql/event"},
+	"mysql/summary":  {"snapshot", "snapshot/binlog", "snapshot/search", "mysql/changes", "mysql/sqltext", "mysql/event"},
 	"cluster":        {"pki", "host/stall"},
 
 	"pki":           {"host/textfile"},
