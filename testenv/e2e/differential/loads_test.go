@@ -151,7 +151,8 @@ func image(version int) string {
 func (h *history) createFiles() {
 	h.must("SET block_encryption_mode = 'aes-128-cbc'", "CREATE DATABASE files",
 		"CREATE TABLE files.images (n INT PRIMARY KEY, v MEDIUMBLOB)",
-		"INSERT INTO files.images SELECT n, "+image(0)+" FROM "+numbers(2*packBytes>>16+40+h.IntN(40)), "ANALYZE TABLE files.images")
+		// No half or quarter of so many rows fills its last chunk, by which the ranges are counted.
+		"INSERT INTO files.images SELECT n, "+image(0)+" FROM "+numbers(2*packBytes>>16+41+h.IntN(8)), "ANALYZE TABLE files.images")
 }
 
 // changeFiles fills the snapshot's memory for changed rows twice, with rows that are deleted and come back as they were.
