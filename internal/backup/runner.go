@@ -89,7 +89,7 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 	r := snapshot.TakeRequest{Source: source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
 		Timeline: line.Last().Number, Epoch: placed.Epoch, Server: c.Server, Workers: c.Workers,
 		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.wholeParent(ctx, p, parentIn(manifests)), Changes: c.Changes, Full: t.Full,
-		DisabledEvents: t.DisabledEvents,
+		DisabledEvents: t.DisabledEvents, Role: source.roleAt,
 		Diverged: func(point snapshot.About) topology.GTIDSet {
 			return diverged(line.Last(), placed.Epoch, point, t.Empty, manifests).Union(source.errantIn(ctx, point, t.Physical))
 		}}

@@ -18,8 +18,8 @@ type witnessedSource struct {
 	// log is witnessed, and before are the snapshots of the timeline, the oldest first.
 	log    binlog.Log
 	before []snapshot.Manifest
-	// errant is what the server alone had at the last look.
-	errant topology.GTIDSet
+	// seen is the server at the last look.
+	seen binlog.State
 }
 
 func (c *Runner) witnessed(t TakeOptions, before []snapshot.Manifest) *witnessedSource {
@@ -49,7 +49,7 @@ const slightlyStale = 2 * time.Second
 // staleness says how old a point is by the master's time; nil if it is current.
 func (s *witnessedSource) staleness(ctx context.Context, about snapshot.About) (*snapshot.Staleness, error) {
 	server, err := s.log.State(ctx)
-	if s.errant = server.Errant; err != nil || server.Behind == "" && about.Stale == nil {
+	if s.seen = server; err != nil || server.Behind == "" && about.Stale == nil {
 		return nil, err
 	}
 	stale := *cmp.Or(about.Stale, &snapshot.Staleness{Why: server.Behind})
@@ -80,14 +80,22 @@ func (s *witnessedSource) staleness(ctx context.Context, about snapshot.About) (
 func (s *witnessedSource) errantIn(ctx context.Context, point snapshot.About, physical bool) topology.GTIDSet {
 	if physical {
 		server, err := s.log.State(ctx)
-		if s.errant = server.Errant; err != nil { // nobody vouches for what the server has committed since the last snapshot
-			s.errant = point.GTIDs.OfServer(point.UUID)
+		if s.seen = server; err != nil { // nobody vouches for what the server has committed since the last snapshot
+			s.seen = binlog.State{Errant: point.GTIDs.OfServer(point.UUID)}
 			for _, m := range s.before {
-				s.errant = s.errant.Minus(m.GTIDs.Minus(m.Diverged))
+				s.seen.Errant = s.seen.Errant.Minus(m.GTIDs.Minus(m.Diverged))
 			}
 		}
 	}
-	return s.errant.Common(point.GTIDs)
+	return s.seen.Errant.Common(point.GTIDs)
+}
+
+// roleAt returns the server's role at a point. The last look was later: a replica that has since committed as the master has none.
+func (s *witnessedSource) roleAt(point snapshot.About) snapshot.Role {
+	if s.seen.Role == snapshot.RoleReplica && !point.GTIDs.Contains(s.seen.Executed.OfServer(point.UUID).Minus(s.seen.Local)) {
+		return ""
+	}
+	return s.seen.Role
 }
 
 type witnessedPoint struct {

@@ -30,6 +30,8 @@ type Manifest struct {
 	Server  string `json:"server"`
 	UUID    string `json:"uuid"`
 	Version string `json:"version"`
+	// Role is the server's at the point. It is empty if that is not known; releases up to 0.3.0 did not record it.
+	Role Role `json:"role,omitempty"`
 	// GTIDs is exactly what the snapshot holds.
 	GTIDs topology.GTIDSet `json:"gtids"`
 	// Started and Finished are when work on it began and ended, Point is when the
@@ -69,6 +71,15 @@ type Manifest struct {
 	// Warnings are sentences on what the snapshot cannot hold exactly.
 	Warnings []string `json:"warnings,omitempty"`
 }
+
+// Role is the part that a server has in replication.
+type Role string
+
+// The roles.
+const (
+	RoleMaster  Role = "master"
+	RoleReplica Role = "replica"
+)
 
 // TableSummary is what a manifest says of one table.
 type TableSummary struct {

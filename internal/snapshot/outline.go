@@ -19,6 +19,7 @@ type Outline struct {
 	Timeline uint64           `json:"timeline,omitempty"`
 	Epoch    uint64           `json:"epoch"`
 	UUID     string           `json:"uuid,omitempty"`
+	Role     Role             `json:"role,omitempty"`
 	GTIDs    topology.GTIDSet `json:"gtids,omitzero"`
 	Point    time.Time        `json:"point"`
 	Physical bool             `json:"physical,omitempty"`
@@ -61,7 +62,7 @@ func decodeOutline(body []byte, product, id string) (Manifest, error) {
 		Finished: cmp.Or(outline.Finished, outline.Point), StallMs: outline.StallMs, Totals: outline.Totals,
 		Physical: outline.Physical, Encrypted: true, Checked: outline.Checked,
 		Full: outline.Full, Diverged: outline.Diverged, Timeline: max(outline.Timeline, FirstTimeline), UUID: outline.UUID,
-		GTIDs: outline.GTIDs}, nil
+		Role: outline.Role, GTIDs: outline.GTIDs}, nil
 }
 
 // OwnData returns the objects that a sealed, full snapshot wrote. Their checksums are encrypted, but their size is known: the
@@ -86,7 +87,7 @@ func OwnData(ctx context.Context, store object.Store, m Manifest) ([]object.Entr
 func sealManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
 	outline, err := json.Marshal(Outline{Sealed: sealedHow, Epoch: m.Epoch, Point: m.Point, Full: m.Full, Diverged: m.Diverged,
 		Physical: m.Physical, Finished: m.Finished, StallMs: m.StallMs, Totals: m.Totals,
-		Timeline: m.Timeline, UUID: m.UUID, GTIDs: m.GTIDs, Checked: m.Checked})
+		Timeline: m.Timeline, UUID: m.UUID, Role: m.Role, GTIDs: m.GTIDs, Checked: m.Checked})
 	if err != nil {
 		return nil, err
 	}

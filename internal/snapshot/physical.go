@@ -66,9 +66,7 @@ func TakePhysical(ctx context.Context, r TakeRequest, cloner Cloner) (m Manifest
 	about := clone.About
 	m.UUID, m.Version, m.GTIDs, m.Warnings = about.UUID, about.Version, about.GTIDs, about.Warnings
 	m.Point, m.FullAt = about.At.UTC(), about.At.UTC()
-	if r.Diverged != nil {
-		m.Diverged = r.Diverged(about)
-	}
+	m.Diverged, m.Role = r.judge(about)
 	catalog, err := listFiles(clone.Dir)
 	if err != nil {
 		return m, err

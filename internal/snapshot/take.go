@@ -35,11 +35,24 @@ type TakeRequest struct {
 	Full bool
 	// Diverged says which of the point's transactions the chain does not have. May be nil.
 	Diverged func(point About) topology.GTIDSet
+	// Role says what the server was at the point. It is called after Diverged. May be nil.
+	Role func(point About) Role
 	// DisabledEvents are those that are switched off at the master, as database.name. A replica does not know this. Nil:
 	// not known.
 	DisabledEvents []string
 	// Progress hears how far it is, about once a megabyte. It must not wait. May be nil.
 	Progress func(Progress)
+}
+
+// judge returns what the request says of a point.
+func (r TakeRequest) judge(point About) (diverged topology.GTIDSet, role Role) {
+	if r.Diverged != nil {
+		diverged = r.Diverged(point)
+	}
+	if r.Role != nil {
+		role = r.Role(point)
+	}
+	return diverged, role
 }
 
 // Progress is how far a snapshot is.
@@ -87,9 +100,7 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 	about := point.About()
 	m.UUID, m.Version, m.GTIDs = about.UUID, about.Version, about.GTIDs
 	m.Point = about.At.UTC()
-	if r.Diverged != nil {
-		m.Diverged = r.Diverged(about)
-	}
+	m.Diverged, m.Role = r.judge(about)
 	schema, err := point.Schema(ctx)
 	if err != nil {
 		return m, fmt.Errorf("read the schema: %w", err)

@@ -52,6 +52,8 @@ type head struct {
 	servers []string
 	tip     Tip
 	errant  topology.GTIDSet
+	// newest is its newest snapshot that is not diverged, or zero.
+	newest snapshot.Manifest
 }
 
 // Contradicts reports whether the watchers are others than those under which a timeline reached an epoch.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -42,6 +43,7 @@ type State struct {
 	// them that may have changed rows or definitions.
 	Local, Errant topology.GTIDSet
 	Quarantined   bool
+	Role          snapshot.Role
 }
 
 func (s State) linked() bool { return s.Master != s.UUID }

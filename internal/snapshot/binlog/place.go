@@ -70,6 +70,9 @@ func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, no
 		p = Placement{Timelines: begin(r, p.Timelines, shelves, t, now), Epoch: max(chain.Epoch, 1), Forked: true}
 	}
 	p.Past = Past{Servers: current.servers, GTIDs: current.gtids, Errant: current.errant, Tip: current.tip.GTID}
+	if m := current.newest; m.GTIDs.Contains(current.tip.GTID) && m.Epoch >= p.Epoch {
+		p.Past.Roles = map[string]snapshot.Role{m.UUID: m.Role}
+	}
 	var failures []error
 	for _, s := range shelves {
 		if err := snapshot.PutTimelines(ctx, s.Store, r.Product, p.Timelines); err != nil {
@@ -103,6 +106,7 @@ func headOf(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifest
 	for _, m := range slices.Backward(manifests) {
 		if m.Timeline == t.Number && m.Diverged.Empty() {
 			h.gtids, h.epoch, h.servers = h.gtids.Union(m.GTIDs), max(h.epoch, m.Epoch), append(h.servers, m.UUID)
+			h.newest = m.Manifest
 			break
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -25,6 +26,8 @@ type Past struct {
 	Servers []string
 	// GTIDs include Errant. Tip is the transaction that was shipped last.
 	GTIDs, Errant, Tip topology.GTIDSet
+	// Roles has the role of the newest snapshot's server by its UUID, unless a promotion or a shipped transaction came later.
+	Roles map[string]snapshot.Role
 }
 
 // Inspector is a Log that can tell what transactions did.
@@ -78,6 +81,9 @@ func (l witnessed) State(ctx context.Context) (State, error) {
 	}
 	w.standing = next
 	server.Local, server.Errant, server.Quarantined = next.local, next.errant, chain.Quarantined
+	if server.Role = snapshot.RoleMaster; next.replica {
+		server.Role = snapshot.RoleReplica
+	}
 	server.Fresh, server.Behind = next.freshness(server, chain, now.UTC())
 	return server, nil
 }
@@ -117,12 +123,16 @@ type standing struct {
 // recalled returns the standing of a server by the stores. What a server holds when it is first backed up is taken for the master's.
 func recalled(past Past, server State) standing {
 	s := standing{uuid: server.UUID, known: past.GTIDs.OfServer(server.UUID), local: past.Errant, errant: past.Errant}
-	if !slices.Contains(past.Servers, server.UUID) {
+	switch role := past.Roles[server.UUID]; {
+	case !slices.Contains(past.Servers, server.UUID):
 		s.known = server.own()
 		s.reigning = !s.known.Empty()
-	} else if past.Tip.Empty() {
+	case role == snapshot.RoleReplica: // what it has committed since is judged
+	case role == snapshot.RoleMaster:
+		s.reigning = !s.known.Empty()
+	case past.Tip.Empty():
 		s.reigning = !s.known.Minus(past.Errant).Empty()
-	} else {
+	default:
 		s.reigning = !past.Tip.OfServer(server.UUID).Minus(past.Errant).Empty()
 	}
 	return s
