@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// HeartbeatHeader, with any value, asks a Feed for heartbeats while the request waits: an interim response "102 Processing" at once
+// HeartbeatHeader with any value asks a Feed for heartbeats while the request waits: an interim response "102 Processing" at once
 // and every HeartbeatEvery, for as long as the next document would reach this Feed. Watchers of older releases send none.
 const HeartbeatHeader = "Failoverd-Heartbeat"
 

@@ -86,7 +86,7 @@ func FuzzTokens(f *testing.F) {
 	f.Fuzz(func(t *testing.T, sql string, other bool) {
 		for token := range Scan(sql, Mode{OtherCharset: other}) {
 			assert.Equal(t, sql[token.At:token.End()], token.Text)
-			token.Name()
+			assert.LessOrEqual(t, len(token.Name()), len(token.Text))
 		}
 		ForeignKeys(sql)
 	})
