@@ -90,10 +90,14 @@ type dotted struct {
 	first sqltext.Token
 	// called says that CALL is before it, and bracket that one follows it.
 	called, bracket bool
+	// member says that its place shows the first name to be a database's.
+	member bool
 }
 
 // dottedIn returns a statement's dotted names. Of three names it returns the first two.
 func (c databaseCopy) dottedIn(tokens []sqltext.Token) (all []dotted) {
+	// In these functions a value follows FROM.
+	fromValue := slices.ContainsFunc(tokens, func(t sqltext.Token) bool { return t.Is("EXTRACT", "TRIM", "SUBSTRING", "SUBSTR", "MID") })
 	for i := 1; i+2 < len(tokens); i++ {
 		id := snapshot.TableID{Database: tokens[i].Name(), Name: tokens[i+2].Name()}
 		if !tokens[i+1].Is(".") || tokens[i-1].Is(".") || id.Database == "" || id.Name == "" {
@@ -102,24 +106,43 @@ func (c databaseCopy) dottedIn(tokens []sqltext.Token) (all []dotted) {
 		if c.folds {
 			id = snapshot.TableID{Database: strings.ToLower(id.Database), Name: strings.ToLower(id.Name)}
 		}
-		all = append(all, dotted{id, tokens[i], tokens[i-1].Is("CALL"), sqltext.Begins(tokens[i+3:], "(")})
+		before, called, bracket := tokens[i-1], tokens[i-1].Is("CALL"), sqltext.Begins(tokens[i+3:], "(")
+		member := called || bracket || sqltext.Begins(tokens[i+3:], ".") || before.Is("JOIN", "INTO") || before.Is("FROM") && !fromValue
+		all = append(all, dotted{id, tokens[i], called, bracket, member})
 	}
 	return all
 }
 
 // requalify names the copy wherever a statement names a member of the original. It leaves strings and comments alone, and the
-// columns of a table that is named like the database.
+// columns of a table that is named like the database, or what may be such a column.
 func (c databaseCopy) requalify(o snapshot.Object) string {
 	tokens, _ := tokensOf(o)
 	var out strings.Builder
 	done := 0
+	// MySQL stores a view with three names for a table's column.
+	shadowed := o.Kind != "view" && c.shadowedIn(tokens)
 	for _, d := range c.dottedIn(tokens) {
-		if d.id.Database == c.from && c.members[strings.ToLower(d.id.Name)] {
+		if ambiguous := shadowed && !d.member && c.columns[strings.ToLower(d.id.Name)]; c.ofOriginal(d) && !ambiguous {
 			out.WriteString(o.Create[done:d.first.At] + sqltext.Identifier(c.to))
 			done = d.first.End()
 		}
 	}
 	return out.String() + o.Create[done:]
+}
+
+// ofOriginal reports whether a dotted name reads as a member of the original.
+func (c databaseCopy) ofOriginal(d dotted) bool {
+	return d.id.Database == c.from && c.members[strings.ToLower(d.id.Name)]
+}
+
+// shadowedIn reports whether a statement may have a table or an alias that is named like the database.
+func (c databaseCopy) shadowedIn(tokens []sqltext.Token) bool {
+	for i, t := range tokens {
+		if strings.EqualFold(t.Name(), c.from) && !sqltext.Begins(tokens[i+1:], ".") {
+			return true
+		}
+	}
+	return false
 }
 
 // outside returns what a statement names in other databases. Of the server's own only procedures count, for one runs any text.
@@ -146,6 +169,11 @@ func (c databaseCopy) whyUnsafe(o snapshot.Object, left []snapshot.Object) strin
 	tokens, certain := tokensOf(o)
 	if !certain {
 		return "its text cannot be read for certain"
+	}
+	for _, d := range c.dottedIn(tokens) {
+		if c.ofOriginal(d) {
+			return d.id.String() + " may be a column, or a table of the original"
+		}
 	}
 	writes := false
 	for i := 1; i < len(tokens); i++ {
