@@ -130,3 +130,12 @@ func TestSnapshotOfUnlinkedSlaveIsAsOldAsItsLastTransaction(t *testing.T) {
 	require.NotNil(t, stale)
 	assert.Equal(t, s.held[len(s.held)-1].at, stale.Current)
 }
+
+func TestWritesAtMasterMasterPairAreRestored(t *testing.T) {
+	s := slave{lived(t), func(s *binlog.State) { s.Mutual, s.Writable, s.SuperReadOnly = true, true, false }}
+	s.writeAtSlave()
+	c, shipped := s.serve()
+	assert.Empty(t, shipped.Behind)
+	assert.Empty(t, c.witnessed(TakeOptions{}, nil).errantIn(t.Context(), snapshot.About{GTIDs: setOf(s.held), UUID: s.uuid}, true).String())
+	s.requireRestored(restore.Wanted{}, s.held)
+}

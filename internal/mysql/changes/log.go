@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -69,7 +70,10 @@ func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 		s.Master, s.Fresh = s.UUID, now
 		return s, nil
 	}
-	s.Master, s.Disconnected, s.Relayed = link.source, !link.receives, link.relays(s.Executed)
+	if s.Mutual, err = hasReplica(ctx, conn, link.source); err != nil {
+		return s, fmt.Errorf("state of the binary log: %w", err)
+	}
+	s.Master, s.Disconnected, s.Relayed = link.source, !link.receives, !s.Mutual && link.relays(s.Executed)
 	switch backlog := !s.Executed.Contains(link.received); {
 	case backlog && !link.applies:
 		s.Behind = "its applier is stopped (START REPLICA starts it)"
@@ -79,6 +83,18 @@ func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 		s.Fresh = now.Add(-time.Duration(link.heartbeatAge.Int64) * time.Microsecond)
 	}
 	return s, nil
+}
+
+// hasReplica reports whether the server with a UUID is connected as a replica. A refusal to tell counts as no.
+func hasReplica(ctx context.Context, cn *sql.Conn, uuid string) (has bool, err error) {
+	var unused, replica sql.NullString
+	err = conn.EachRow(ctx, cn, replicasSQL, []any{&unused, &unused, &unused, &unused, &replica}, func() {
+		has = has || uuid != "" && replica.String == uuid
+	})
+	if err != nil && conn.Denied(err) {
+		return false, nil
+	}
+	return has, err
 }
 
 // link is how a replica hears from its source.

@@ -17,7 +17,9 @@ JOIN performance_schema.replication_connection_status s USING (CHANNEL_NAME)
 JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)
 JOIN performance_schema.replication_applier_configuration d USING (CHANNEL_NAME)
 WHERE c.HOST <> '' AND (c.CHANNEL_NAME = '' OR @@GLOBAL.read_only) ORDER BY c.CHANNEL_NAME LIMIT 1`
-	engineSQL = `SELECT COALESCE(ENGINE, '') FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
+	// REPLICATION SLAVE.
+	replicasSQL = `SHOW REPLICAS`
+	engineSQL   = `SELECT COALESCE(ENGINE, '') FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
 
 	// For a replay, whose account has all privileges.
 	// otherSourcesSQL names the sources that the server has, but for a replay's.

@@ -36,6 +36,8 @@ type State struct {
 	// Disconnected says that it has a link and receives nothing. Relayed says that its source has not itself committed the last
 	// transaction that it sent, so that the source may be a replica.
 	Disconnected, Relayed bool
+	// Mutual says that its source also replicates from it, as in a master-master pair.
+	Mutual bool
 	// Writable says that read_only is off.
 	Writable, SuperReadOnly bool
 

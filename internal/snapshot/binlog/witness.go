@@ -164,7 +164,7 @@ func (s standing) after(server State, chain Chain) standing {
 		next.errant = own.Minus(master.Executed).Union(master.Lacks)
 	case master != nil && !server.linked() || !s.looksLikeReplica(server):
 		return standing{uuid: s.uuid, reigning: !own.Empty(), known: own}
-	case !s.reigning:
+	case !s.reigning && !server.Mutual: // the other server of a master-master pair gets what this one commits
 		next.errant = s.errant.Union(own.Minus(s.known))
 	}
 	next.local = s.local.Union(next.errant).Common(server.Executed)
