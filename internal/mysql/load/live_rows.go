@@ -57,25 +57,19 @@ func (s *Server) putPortions(ctx context.Context, cn *sql.Conn, replace string, 
 
 // deletePortions deletes the rows that have these keys. The keys go through a temporary table, as in Apply.
 func (s *Server) deletePortions(ctx context.Context, cn *sql.Conn, t snapshot.Table, deletes restore.Rows) error {
-	keys, doomed := snapshot.Table{}, sqltext.Identifier(t.Database, "failoverd_doomed_keys")
-	var names, equal []string
-	for _, i := range t.Key {
-		keys.Columns = append(keys.Columns, t.Columns[i])
-		name := sqltext.Identifier(t.Columns[i].Name)
-		names, equal = append(names, name), append(equal, "t."+name+" = k."+name)
-	}
+	join, doomed := keyJoinOf(t), sqltext.Identifier(t.Database, "failoverd_doomed_keys")
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil { // aliases want one
 		return err
 	}
-	if err := execf(ctx, cn, makeLiveKeysSQL, doomed, strings.Join(names, ", "), quoteID(t.ID())); err != nil {
+	if err := execf(ctx, cn, makeLiveKeysSQL, doomed, join.names, quoteID(t.ID())); err != nil {
 		return err
 	}
 	err := inPortions(deletes, func(portion restore.Rows) error {
-		if err := s.infile(ctx, cn, "", doomed, keys, portion); err != nil {
+		if err := s.infile(ctx, cn, "", doomed, join.keys, portion); err != nil {
 			return err
 		}
 		if err := execf(ctx, cn, deleteByKeysSQL, doomed, quoteID(t.ID()), sqltext.Identifier(t.KeyName),
-			strings.Join(equal, " AND ")); err != nil {
+			join.on); err != nil {
 			return err
 		}
 		return execf(ctx, cn, emptyKeysSQL, doomed)

@@ -2,6 +2,7 @@ package load
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 func TestFourByteMembersAreRestoredOrNamed(t *testing.T) {
@@ -77,4 +79,16 @@ func TestFourByteMembersAreRestoredOrNamed(t *testing.T) {
 
 func TestAmbiguousDefaultGivesNoMemberBack(t *testing.T) {
 	assert.Equal(t, "`r` enum('?','?') DEFAULT '?'", withTrueMembers("`r` enum('?','?') DEFAULT 0xF09F918E", snapshot.Table{}))
+}
+
+func TestDeltaDeletesByNumberWhereMembersReadAlike(t *testing.T) {
+	_, target := servers(t)
+	mysqltest.AsRoot(t, target, "SET GLOBAL read_only = OFF", "CREATE DATABASE a", "SET sql_mode = ''",
+		"CREATE TABLE a.t (r ENUM('?', '?'), id INT, PRIMARY KEY (r, id))",
+		"INSERT INTO a.t VALUES (1, 1), (2, 1), (1, 2), (2, 2)", "CREATE TABLE a.k LIKE a.t", "INSERT INTO a.k VALUES (2, 1)")
+	join := keyJoinOf(snapshot.Table{Key: []int{0, 1},
+		Columns: []snapshot.Column{{Name: "r", Kind: "enum", Type: "enum('?','?')", Charset: "utf8mb4"}, {Name: "id", Kind: "int"}}})
+	statement := fmt.Sprintf(strings.ReplaceAll(deleteKeysSQL, keysTable, "a.k"), "a.t", "`PRIMARY`", join.on)
+	mysqltest.AsRoot(t, target, "USE a", statement)
+	assert.Equal(t, []string{"1/1", "1/2", "2/2"}, words(t, target, "SELECT CONCAT(r + 0, '/', id) FROM a.t ORDER BY 1"))
 }

@@ -36,13 +36,7 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
 	}
 	return s.session(ctx, func(cn *sql.Conn) error {
-		keys := snapshot.Table{Create: t.Create}
-		var names, equal []string
-		for _, i := range t.Key {
-			keys.Columns = append(keys.Columns, t.Columns[i])
-			name := sqltext.Identifier(t.Columns[i].Name)
-			names, equal = append(names, name), append(equal, "t."+name+" = k."+name)
-		}
+		join := keyJoinOf(t)
 		if deletes != nil {
 			if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil { // aliases want one
 				return err
@@ -50,17 +44,17 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 			if err := exec(ctx, cn, dropKeysSQL); err != nil {
 				return err
 			}
-			if err := execf(ctx, cn, makeKeysSQL, strings.Join(names, ", "), quoteID(t.ID())); err != nil {
+			if err := execf(ctx, cn, makeKeysSQL, join.names, quoteID(t.ID())); err != nil {
 				return err
 			}
 		}
 		err := s.asComputed(ctx, cn, t, func() error {
 			return s.inPiece(ctx, cn, t, piece, func() error {
 				if deletes != nil {
-					if err := s.infile(ctx, cn, "", keysTable, keys, deletes); err != nil {
+					if err := s.infile(ctx, cn, "", keysTable, join.keys, deletes); err != nil {
 						return err
 					}
-					gone := fmt.Sprintf(deleteKeysSQL, quoteID(t.ID()), sqltext.Identifier(t.KeyName), strings.Join(equal, " AND "))
+					gone := fmt.Sprintf(deleteKeysSQL, quoteID(t.ID()), sqltext.Identifier(t.KeyName), join.on)
 					if err := exec(ctx, cn, gone); err != nil {
 						return err
 					}

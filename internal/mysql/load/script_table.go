@@ -87,20 +87,14 @@ func (w *scriptWriter) deltas(t snapshot.Table, rows restore.TableRows) error {
 		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
 	}
 	const doomed = scriptDatabase + ".doomed_keys"
-	keys := snapshot.Table{Create: t.Create}
-	var names, equal []string
-	for _, i := range t.Key {
-		keys.Columns = append(keys.Columns, t.Columns[i])
-		name := sqltext.Identifier(t.Columns[i].Name)
-		names, equal = append(names, name), append(equal, "t."+name+" = k."+name)
-	}
+	join := keyJoinOf(t)
 	ours := strings.NewReplacer(keysTable, doomed)
 	for _, d := range rows.Deltas {
-		w.statement(fmt.Sprintf(ours.Replace(makeKeysSQL), strings.Join(names, ", "), quoteID(t.ID())))
-		if err := w.insert("INSERT", doomed, keys, d.Deletes); err != nil {
+		w.statement(fmt.Sprintf(ours.Replace(makeKeysSQL), join.names, quoteID(t.ID())))
+		if err := w.insert("INSERT", doomed, join.keys, d.Deletes); err != nil {
 			return err
 		}
-		w.statement(fmt.Sprintf(ours.Replace(deleteKeysSQL), quoteID(t.ID()), sqltext.Identifier(t.KeyName), strings.Join(equal, " AND ")))
+		w.statement(fmt.Sprintf(ours.Replace(deleteKeysSQL), quoteID(t.ID()), sqltext.Identifier(t.KeyName), join.on))
 		w.statement(ours.Replace(dropKeysSQL))
 		if err := w.insert("REPLACE", quoteID(t.ID()), t, d.Upserts); err != nil {
 			return err
