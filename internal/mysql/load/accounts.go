@@ -184,6 +184,9 @@ func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []waitingG
 // has here. Otherwise it is noted.
 func (s *Server) grant(ctx context.Context, cn *sql.Conn, w waitingGrant) error {
 	err := exec(ctx, cn, w.statement)
+	m := onTable.FindStringSubmatch(w.statement)
+	stale := conn.ErrorNumber(err) == errNoSuchTable && m != nil &&
+		!holds(s.job, snapshot.TableID{Database: sqltext.Name(m[1]), Name: sqltext.Name(m[2])})
 	if n := conn.ErrorNumber(err); n == errNoSuchTable || n == errNoSuchColumn || n == errBadField {
 		err = s.grantOnNothing(ctx, cn, w.statement, err)
 	}
@@ -198,7 +201,7 @@ func (s *Server) grant(ctx context.Context, cn *sql.Conn, w waitingGrant) error 
 			err = errors.Join(err, exec(ctx, cn, statement))
 		}
 	}
-	return s.leave("account "+accountName(w.account), w.statement, err)
+	return s.leaveStale("account "+accountName(w.account), w.statement, err, stale)
 }
 
 func revokeAll(ctx context.Context, cn *sql.Conn, a snapshot.Account) error {

@@ -173,10 +173,13 @@ func constrain(ctx context.Context, cn *sql.Conn, t snapshot.Table) ([]snapshot.
 			return nil, err
 		}
 	}
-	if text, err = showCreate(ctx, cn, t.ID()); err != nil || text == t.Create {
+	if text, err = showCreate(ctx, cn, t.ID()); err != nil {
 		return nil, err
 	}
-	if text == placeless(t).Create {
+	switch sqltext.WithoutIntroducers(text) {
+	case sqltext.WithoutIntroducers(t.Create):
+		return nil, nil
+	case sqltext.WithoutIntroducers(placeless(t).Create):
 		return []snapshot.Note{{Of: "table " + t.ID().String(),
 			Text: fmt.Sprintf("table %s is in the server's usual place: that of the source cannot be here", t.ID()), SQL: t.Create}}, nil
 	}

@@ -21,6 +21,11 @@ var lacking = []uint16{errPluginMissing, errNoPrivilege, errUnknownZone, errNoTa
 // restored: of names it as snapshot.CompareSchemas does, statement would make it. An
 // error that is not of that thing alone is returned.
 func (s *Server) leave(of, statement string, err error) error {
+	return s.leaveStale(of, statement, err, false)
+}
+
+// leaveStale is leave for what may have been broken at the source. If it was, the server does not differ for lack of it.
+func (s *Server) leaveStale(of, statement string, err error, stale bool) error {
 	number := conn.ErrorNumber(err)
 	if err == nil || number == 0 || slices.Contains(serverWide, number) {
 		if err != nil {
@@ -28,7 +33,11 @@ func (s *Server) leave(of, statement string, err error) error {
 		}
 		return err
 	}
-	s.note(snapshot.Note{Of: of, Differs: !slices.Contains(lacking, number), Text: fmt.Sprintf("%s could not be made: %s", of, err),
+	text := fmt.Sprintf("%s could not be made: %s", of, err)
+	if stale {
+		text += "; it refers to something that the backup does not have"
+	}
+	s.note(snapshot.Note{Of: of, Differs: !stale && !slices.Contains(lacking, number), Text: text,
 		SQL: strings.ToValidUTF8(statement, "?")})
 	return nil
 }

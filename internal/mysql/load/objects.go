@@ -50,15 +50,16 @@ func (s *Server) createObjects(ctx context.Context, cn *sql.Conn) (err error) {
 
 func (s *Server) createEach(ctx context.Context, cn *sql.Conn, objects []snapshot.Object) error {
 	for _, o := range objects {
-		if err := s.leaveObject(o, s.createObject(ctx, cn, o)); err != nil {
+		made := s.createObject(ctx, cn, o)
+		if err := s.leaveObject(o, made, isStale(s.job, o, made)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *Server) leaveObject(o snapshot.Object, err error) error {
-	return s.leave(o.Kind+" "+o.Database+"."+o.Name, "USE "+sqltext.Identifier(o.Database)+"; "+awake(o), err)
+func (s *Server) leaveObject(o snapshot.Object, err error, stale bool) error {
+	return s.leaveStale(o.Kind+" "+o.Database+"."+o.Name, "USE "+sqltext.Identifier(o.Database)+"; "+awake(o), err, stale)
 }
 
 // createViews makes views until no more can be made: each round makes those whose
@@ -75,13 +76,14 @@ func (s *Server) createViews(ctx context.Context, cn *sql.Conn, views []snapshot
 			}
 		}
 		if len(waiting) == len(views) {
+			stale := staleViews(s.job, waiting, reasons)
 			for i, v := range waiting {
 				if err := s.createBroken(ctx, cn, v); err == nil {
 					continue
 				} else if conn.ErrorNumber(err) == 0 {
 					return err
 				}
-				if err := s.leaveObject(v, reasons[i]); err != nil {
+				if err := s.leaveObject(v, reasons[i], stale[i]); err != nil {
 					return err
 				}
 			}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -42,7 +43,8 @@ func CompareSchemas(want, have snapshot.Schema, own ...string) []Difference {
 	all = append(all, diffByName(want.Tables, have.Tables,
 		func(t snapshot.Table) Difference { return subject(kindTable, t.ID().String(), t.ID()) },
 		func(t snapshot.Table) []string {
-			return []string{t.Create, t.Engine, t.KeyName, columnsText(t), fmt.Sprint(t.Key), fmt.Sprint(t.AutoIncrement)}
+			return []string{sqltext.WithoutIntroducers(t.Create), t.Engine, t.KeyName, columnsText(t),
+				fmt.Sprint(t.Key), fmt.Sprint(t.AutoIncrement)}
 		})...)
 	all = append(all, compareFingerprints(want, have)...)
 	all = append(all, compareMembers(want, have)...)
