@@ -134,6 +134,9 @@ targets: [{template: %[1]s/out.tmpl, path: %[1]s/out.txt}]
 	document.Version += 100
 	forged, err := key.Seal(*document)
 	require.NoError(t, err)
+	for _, w := range s.watchers { // a web server that hears one of them polls the store rarely
+		w.Kill()
+	}
 	require.NoError(t, os.WriteFile(stored, forged.Bytes, 0o600))
 	require.Eventually(t, func() bool { return strings.Contains(web.Output(), "config refused") }, 20*time.Second, 50*time.Millisecond)
 	shown, err := os.ReadFile(s.in("out.txt"))
