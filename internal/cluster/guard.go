@@ -22,6 +22,8 @@ type guard struct {
 	closeOnce sync.Once
 	closed    chan struct{}
 	worker    sync.WaitGroup
+	// heartbeats is held for reading while raft handles one.
+	heartbeats sync.RWMutex
 
 	mu      sync.Mutex
 	silent  bool          // gives no votes
@@ -59,6 +61,23 @@ func (g *guard) isSilent() bool {
 
 // Consumer implements raft.Transport.
 func (g *guard) Consumer() <-chan raft.RPC { return g.consumer }
+
+// SetHeartbeatHandler implements raft.Transport.
+func (g *guard) SetHeartbeatHandler(handle func(raft.RPC)) {
+	g.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
+		g.heartbeats.RLock()
+		defer g.heartbeats.RUnlock()
+		handle(rpc)
+	})
+}
+
+// closeAfterHeartbeats closes raft's store once no heartbeat is being handled. Raft handles them in the transport's goroutines,
+// which its shutdown does not wait for, and panics if it cannot store a new term.
+func (g *guard) closeAfterHeartbeats(closeStore func() error) error {
+	g.heartbeats.Lock()
+	defer g.heartbeats.Unlock()
+	return closeStore()
+}
 
 func (g *guard) forward() {
 	for {

@@ -276,11 +276,11 @@ func (n *Node) stop() error {
 	go func() {
 		err := stopped.Error()
 		n.workers.Wait()
-		finished <- err
+		finished <- errors.Join(err, n.transport.closeAfterHeartbeats(n.store.close))
 	}()
 	select {
 	case e := <-finished:
-		return errors.Join(err, e, n.store.close())
+		return errors.Join(err, e)
 	case <-time.After(closeLimit):
 		// Closing the database would wait for the same write. Its lock ends with the process.
 		what, _ := oldest(n.stalls)
