@@ -34,7 +34,7 @@ TESTS := GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-h
 FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|MustGTIDSet|GTIDSpan|Options\.(Go)?String)$$
 
 .PHONY: help build demo test test-short test-all lint check clean screenshots release check-package
-.PHONY: test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts test-haproxy test-server-page
+.PHONY: test-series test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts test-haproxy test-server-page
 .PHONY: test-differential test-limits test-alertmanager upgrade mutants sim sim-day faults soak cover
 .PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-sinks bench-proxy bench-clients
 
@@ -73,6 +73,9 @@ check:
 
 test-all: ## the tests that "make test" leaves out, and 10,000 simulated worlds; CI runs both
 	@$(TESTS) slow
+
+test-series: ## failovers, restores and the differential test on MySQL 8.4, and a part on 8.0; CI runs it (needs micromamba)
+	@$(TESTS) series
 
 test-versions: ## the tests that depend on the MySQL version, with 8.0 and 8.4 or each of MYSQLD="path path"
 	@.ci/versions $(MYSQLD)

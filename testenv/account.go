@@ -25,7 +25,11 @@ const Database = "shop"
 
 // templateSQL makes a freshly initialized data directory into the template. It runs without a binary log, so
 // that every copy starts with the same tables and an empty GTID set.
-func templateSQL() []string {
+func templateSQL(in Install) []string {
+	definers := "SET_USER_ID"
+	if in.AtLeast(8, 2) {
+		definers = "SET_ANY_DEFINER, ALLOW_NONEXISTENT_DEFINER"
+	}
 	create := func(a Account) string {
 		return "CREATE USER '" + a.User + "'@'%' IDENTIFIED BY '" + a.Password + "'"
 	}
@@ -44,9 +48,8 @@ func templateSQL() []string {
 		create(Accounts.Control),
 		"GRANT PROCESS, RELOAD, REPLICATION CLIENT, SUPER ON *.* TO control@'%'",
 		"GRANT SYSTEM_VARIABLES_ADMIN, SESSION_VARIABLES_ADMIN, REPLICATION_SLAVE_ADMIN, REPLICATION_APPLIER, " +
-			"XA_RECOVER_ADMIN, " +
-			"CONNECTION_ADMIN, BACKUP_ADMIN, CLONE_ADMIN, SYSTEM_USER /*!80200 , SET_ANY_DEFINER, ALLOW_NONEXISTENT_DEFINER */ /*!80300 , " +
-			"TRANSACTION_GTID_TAG */ ON *.* TO control@'%'",
+			"XA_RECOVER_ADMIN, CONNECTION_ADMIN, BACKUP_ADMIN, CLONE_ADMIN, SYSTEM_USER, " + definers +
+			" /*!80300 , TRANSACTION_GTID_TAG */ ON *.* TO control@'%'",
 		"GRANT EVENT, REFERENCES, REPLICATION SLAVE ON *.* TO control@'%'",
 		"GRANT SELECT ON performance_schema.* TO control@'%'",
 		"GRANT SELECT (User, Host) ON mysql.user TO control@'%'",

@@ -20,7 +20,7 @@ func template(ctx context.Context, in Install, progress func(string)) (string, e
 		return "", err
 	}
 	sum := sha256.New()
-	fmt.Fprintln(sum, in.Mysqld, in.Version, trimmed, in.Words(strings.Join(templateSQL(), ";")))
+	fmt.Fprintln(sum, in.Mysqld, in.Version, trimmed, in.Words(strings.Join(templateSQL(in), ";")))
 	key := "template-" + in.Version + "-" + hex.EncodeToString(sum.Sum(nil))[:8]
 	done := filepath.Join(cache, key)
 	if _, err := os.Stat(done); err == nil {
@@ -84,7 +84,7 @@ func makeTemplate(ctx context.Context, in Install, dir string) error {
 	if err := awaitReady(ctx, db, p, filepath.Join(dir, "error.log")); err != nil {
 		return err
 	}
-	for _, statement := range templateSQL() {
+	for _, statement := range templateSQL(in) {
 		if _, err := db.ExecContext(ctx, in.Words(statement)); err != nil {
 			return fmt.Errorf("%s: %w", strings.SplitN(statement, " IDENTIFIED", 2)[0], err)
 		}

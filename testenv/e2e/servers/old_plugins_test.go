@@ -53,9 +53,6 @@ func adoptAndFailOver(t *testing.T, oldPlugins map[string]bool) {
 	for _, a := range []testenv.Account{testenv.Accounts.App, testenv.Accounts.Replication} {
 		run(master, fmt.Sprintf("ALTER USER %s IDENTIFIED WITH mysql_native_password BY '%s'", a.User, a.Password))
 	}
-	if !master.Install().AtLeast(8, 2) {
-		run(master, "GRANT SET_USER_ID ON *.* TO "+testenv.Accounts.Control.User)
-	}
 	for _, replica := range s.Chain.Servers[1:] {
 		require.NoError(t, replica.AwaitApplied(ctx, e2e.Must(master.Executed(ctx))))
 	}
