@@ -33,7 +33,7 @@ var ErrStays = errors.New("the binary log stays as it is")
 func (l *Log) End(foreign topology.GTIDSet) (*End, error) {
 	on := seriesOf(l.Version)
 	if on == 0 {
-		return nil, fmt.Errorf("%w: rewind was tested with MySQL %s, and this is %s", ErrStays, everySeries, l.Version)
+		return nil, fmt.Errorf("%w: rewind was tested with MySQL %s, and this is %s", ErrStays, triedSeries, l.Version)
 	}
 	if !l.crashed {
 		return nil, fmt.Errorf("%w: MySQL closed it cleanly, so everything in it was committed", ErrStays)

@@ -12,44 +12,16 @@ import (
 )
 
 // series is a set of release series of MySQL.
-type series uint8
+type series = topology.LongTerm
 
 const (
-	mysql80 series = 1 << iota
-	mysql84
-	mysql97
-	everySeries = mysql80 | mysql84 | mysql97
+	mysql80, mysql84, mysql97 = topology.MySQL80, topology.MySQL84, topology.MySQL97
+	// triedSeries are those that rewind was tested with. A new series of MySQL is not one of them by itself.
+	triedSeries = mysql80 | mysql84 | mysql97
 )
 
-var triedSeries = []struct {
-	series series
-	since  topology.Version
-}{
-	{mysql80, topology.Version{Major: 8, Minor: 0, Patch: 26}},
-	{mysql84, topology.Version{Major: 8, Minor: 4}},
-	{mysql97, topology.Version{Major: 9, Minor: 7}},
-}
-
 // seriesOf is the series of a version; none when rewind was not tested with it.
-func seriesOf(version string) series {
-	v := topology.ParseVersion(version)
-	for _, tried := range triedSeries {
-		if v.Series() == tried.since.Series() && v.Patch >= tried.since.Patch {
-			return tried.series
-		}
-	}
-	return 0
-}
-
-func (s series) String() string {
-	var names []string
-	for _, tried := range triedSeries {
-		if s&tried.series != 0 {
-			names = append(names, tried.since.Series().String())
-		}
-	}
-	return strings.Join(names, ", ")
-}
+func seriesOf(version string) series { return topology.ParseVersion(version).LongTerm() & triedSeries }
 
 // place is where a kind stands in the binary log.
 type place uint8
@@ -82,34 +54,34 @@ const (
 // what InnoDB has prepared, and some statements change files before that. The first row that matches counts.
 // TestEveryKindIsRolledBack tries each row on a real server; a row gets a series once that has passed with -every-kind.
 var kinds = []kind{
-	{"row changes", everySeries, inTransaction, `BEGIN `},
-	{"SAVEPOINT", everySeries, inTransaction, `SAVEPOINT _ `},
-	{"INSERT, UPDATE, DELETE, REPLACE in statement format", everySeries, inTransaction, `(INSERT|UPDATE|DELETE|REPLACE) .*`},
-	{"CREATE TABLE ... SELECT", everySeries, inTransaction, createTable + tableBody + `START TRANSACTION `},
+	{"row changes", triedSeries, inTransaction, `BEGIN `},
+	{"SAVEPOINT", triedSeries, inTransaction, `SAVEPOINT _ `},
+	{"INSERT, UPDATE, DELETE, REPLACE in statement format", triedSeries, inTransaction, `(INSERT|UPDATE|DELETE|REPLACE) .*`},
+	{"CREATE TABLE ... SELECT", triedSeries, inTransaction, createTable + tableBody + `START TRANSACTION `},
 
-	{"CREATE TABLE", everySeries, definition, createTable + `(LIKE _ |` + tableBody + `(PARTITION BY .*)?)`},
-	{"DROP TABLE", everySeries, definition, `DROP TABLE .*`},
-	{"RENAME TABLE", everySeries, definition, `RENAME TABLES? .*`},
-	{"TRUNCATE TABLE", everySeries, definition, `TRUNCATE (TABLE )?_ `},
-	{"CREATE, DROP INDEX", everySeries, definition, `(CREATE (UNIQUE |FULLTEXT |SPATIAL )?|DROP )INDEX .*`},
-	{"CREATE, ALTER, DROP VIEW", everySeries, definition, `(CREATE (OR REPLACE )?|ALTER |DROP )` + viewOptions + `VIEW .*`},
-	{"CREATE, DROP TRIGGER", everySeries, definition, `(CREATE|DROP) ` + definer + `TRIGGER .*`},
-	{"CREATE, ALTER, DROP PROCEDURE", everySeries, definition, `(CREATE|ALTER|DROP) ` + definer + `PROCEDURE .*`},
+	{"CREATE TABLE", triedSeries, definition, createTable + `(LIKE _ |` + tableBody + `(PARTITION BY .*)?)`},
+	{"DROP TABLE", triedSeries, definition, `DROP TABLE .*`},
+	{"RENAME TABLE", triedSeries, definition, `RENAME TABLES? .*`},
+	{"TRUNCATE TABLE", triedSeries, definition, `TRUNCATE (TABLE )?_ `},
+	{"CREATE, DROP INDEX", triedSeries, definition, `(CREATE (UNIQUE |FULLTEXT |SPATIAL )?|DROP )INDEX .*`},
+	{"CREATE, ALTER, DROP VIEW", triedSeries, definition, `(CREATE (OR REPLACE )?|ALTER |DROP )` + viewOptions + `VIEW .*`},
+	{"CREATE, DROP TRIGGER", triedSeries, definition, `(CREATE|DROP) ` + definer + `TRIGGER .*`},
+	{"CREATE, ALTER, DROP PROCEDURE", triedSeries, definition, `(CREATE|ALTER|DROP) ` + definer + `PROCEDURE .*`},
 	// Only a stored function is logged with a definer. DROP FUNCTION does not tell it from a loadable one.
-	{"CREATE, ALTER FUNCTION (stored)", everySeries, definition, `(CREATE DEFINER = _ @ _ |ALTER )FUNCTION .*`},
-	{"CREATE, ALTER, DROP EVENT", everySeries, definition, `(CREATE|ALTER|DROP) ` + definer + `EVENT .*`},
+	{"CREATE, ALTER FUNCTION (stored)", triedSeries, definition, `(CREATE DEFINER = _ @ _ |ALTER )FUNCTION .*`},
+	{"CREATE, ALTER, DROP EVENT", triedSeries, definition, `(CREATE|ALTER|DROP) ` + definer + `EVENT .*`},
 	// 8.0 and 8.4 keep the directory, and the same statement then stops the applier.
 	{"CREATE DATABASE", mysql97, definition, `CREATE (DATABASE|SCHEMA) (IF NOT EXISTS )?_ ` + tableOption + `*`},
-	{"CREATE, ALTER, DROP USER", everySeries, definition, `(CREATE|ALTER|DROP) USER .*`},
-	{"GRANT, REVOKE", everySeries, definition, `(GRANT|REVOKE) .*`},
+	{"CREATE, ALTER, DROP USER", triedSeries, definition, `(CREATE|ALTER|DROP) USER .*`},
+	{"GRANT, REVOKE", triedSeries, definition, `(GRANT|REVOKE) .*`},
 
-	{"ALTER TABLE: ADD, DROP, TRUNCATE, REORGANIZE PARTITION", everySeries, alterClause, `(ADD|DROP|TRUNCATE|REORGANIZE) PARTITION .*`},
-	{"ALTER TABLE: PARTITION BY, REMOVE PARTITIONING", everySeries, alterClause, `PARTITION BY .*|REMOVE PARTITIONING `},
-	{"ALTER TABLE: ADD, DROP, ALTER a column, index or constraint", everySeries, alterClause, `(ADD|DROP|ALTER) .*`},
-	{"ALTER TABLE: MODIFY, CHANGE", everySeries, alterClause, `(MODIFY|CHANGE) .*`},
-	{"ALTER TABLE: RENAME", everySeries, alterClause, `RENAME .*`},
-	{"ALTER TABLE: CONVERT TO, FORCE, table options", everySeries, alterClause, `FORCE |(CONVERT TO )?` + tableOption + `+`},
-	{"ALTER TABLE: ALGORITHM, LOCK", everySeries, alterClause, `(ALGORITHM|LOCK) (= )?_ `},
+	{"ALTER TABLE: ADD, DROP, TRUNCATE, REORGANIZE PARTITION", triedSeries, alterClause, `(ADD|DROP|TRUNCATE|REORGANIZE) PARTITION .*`},
+	{"ALTER TABLE: PARTITION BY, REMOVE PARTITIONING", triedSeries, alterClause, `PARTITION BY .*|REMOVE PARTITIONING `},
+	{"ALTER TABLE: ADD, DROP, ALTER a column, index or constraint", triedSeries, alterClause, `(ADD|DROP|ALTER) .*`},
+	{"ALTER TABLE: MODIFY, CHANGE", triedSeries, alterClause, `(MODIFY|CHANGE) .*`},
+	{"ALTER TABLE: RENAME", triedSeries, alterClause, `RENAME .*`},
+	{"ALTER TABLE: CONVERT TO, FORCE, table options", triedSeries, alterClause, `FORCE |(CONVERT TO )?` + tableOption + `+`},
+	{"ALTER TABLE: ALGORITHM, LOCK", triedSeries, alterClause, `(ALGORITHM|LOCK) (= )?_ `},
 }
 
 // patterns are those of kinds, in their order. They are compiled late, since most runs of the program need none.

@@ -3,6 +3,7 @@ package topology
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -15,13 +16,19 @@ func ParseVersion(text string) (v Version) {
 	return v
 }
 
+// VersionOfID reads a version as the binary log and version comments have it, such as 80406.
+func VersionOfID(id int) Version { return Version{id / 10000, id / 100 % 100, id % 100} }
+
+// ID is the reverse of VersionOfID.
+func (v Version) ID() int { return v.Major*10000 + v.Minor*100 + v.Patch }
+
 // IsMariaDB reports whether a result of VERSION() is MariaDB's, whose numbers do not compare with MySQL's.
 func IsMariaDB(text string) bool { return strings.Contains(strings.ToLower(text), "mariadb") }
 
 // SupportedVersion reports whether a result of VERSION() is of MySQL 8.0.26 or later.
-func SupportedVersion(text string) bool {
-	return !IsMariaDB(text) && ParseVersion(text).AtLeast(8, 0, 26)
-}
+func SupportedVersion(text string) bool { return !IsMariaDB(text) && ParseVersion(text).supported() }
+
+func (v Version) supported() bool { return v.AtLeast(8, 0, 26) }
 
 // Known reports whether the version could be read.
 func (v Version) Known() bool { return v.Major > 0 }
@@ -51,11 +58,19 @@ func (v Version) ResetsBinaryLogs() bool { return v.AtLeast(8, 2, 0) }
 func (v Version) NativePasswordByDefault() bool { return v.Known() && !v.AtLeast(8, 4, 0) }
 
 // privilegeSeries has the series that added or removed a privilege, for those of failoverd's accounts that not every series has.
-var privilegeSeries = map[string]struct{ since, until Series }{
-	"SET_USER_ID":               {until: Series{8, 2}},
+var privilegeSeries = map[string]struct {
+	since, until Series
+	successors   []string
+}{
+	"SET_USER_ID":               {until: Series{8, 2}, successors: []string{"SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER"}},
 	"SET_ANY_DEFINER":           {since: Series{8, 2}},
 	"ALLOW_NONEXISTENT_DEFINER": {since: Series{8, 2}},
 	"TRANSACTION_GTID_TAG":      {since: Series{8, 3}},
+}
+
+// PrivilegeSuccessors returns the privileges that have replaced this one in a later series. Most have none.
+func PrivilegeSuccessors(privilege string) []string {
+	return slices.Clone(privilegeSeries[privilege].successors)
 }
 
 // PrivilegeSeries returns the first series that has the privilege, and the first that no longer has it. Each is zero for no limit.
@@ -84,3 +99,36 @@ func (s Series) Compare(other Series) int {
 }
 
 func (s Series) String() string { return fmt.Sprintf("%d.%d", s.Major, s.Minor) }
+
+// First is the first version of the series.
+func (s Series) First() Version { return Version{Major: s.Major, Minor: s.Minor} }
+
+// LongTerm is a set of the series with long-term support.
+type LongTerm uint8
+
+// The series with long-term support, in the order of longTermSeries.
+const (
+	MySQL80 LongTerm = 1 << iota
+	MySQL84
+	MySQL97
+)
+
+var longTermSeries = []Series{{8, 0}, {8, 4}, {9, 7}}
+
+// LongTerm is the set that has just the version's series. It is empty for another series, and for a version that is not supported.
+func (v Version) LongTerm() LongTerm {
+	if i := slices.Index(longTermSeries, v.Series()); i >= 0 && v.supported() {
+		return 1 << i
+	}
+	return 0
+}
+
+func (l LongTerm) String() string {
+	var names []string
+	for i, s := range longTermSeries {
+		if l&(1<<i) != 0 {
+			names = append(names, s.String())
+		}
+	}
+	return strings.Join(names, ", ")
+}

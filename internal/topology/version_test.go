@@ -23,3 +23,15 @@ func TestVersionsCompareAsNumbers(t *testing.T) {
 	assert.Positive(t, SeriesOf("8.10.0").Compare(SeriesOf("8.4.11")))
 	assert.Zero(t, SeriesOf("8.4.0").Compare(SeriesOf("8.4.11")))
 }
+
+func TestLongTermSeriesOfVersion(t *testing.T) {
+	for version, want := range map[string]LongTerm{"8.0.26": MySQL80, "8.0.25": 0, "8.3.0": 0, "8.4.0": MySQL84, "9.7.4": MySQL97, "": 0} {
+		assert.Equal(t, want, ParseVersion(version).LongTerm(), version)
+	}
+	assert.Equal(t, "8.0, 9.7", (MySQL80 | MySQL97).String())
+}
+
+func TestVersionIDHasTwoDigitsForMinorAndPatch(t *testing.T) {
+	assert.Equal(t, Version{8, 4, 11}, VersionOfID(80411))
+	assert.Equal(t, 80200, Series{8, 2}.First().ID())
+}

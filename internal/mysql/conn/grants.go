@@ -68,7 +68,7 @@ func GrantsSince82(c Accounts) (out []string) {
 	}
 	list := "SUPER" // it has that already: no series reads an empty statement
 	for _, since := range slices.SortedFunc(maps.Keys(later), topology.Series.Compare) {
-		list += fmt.Sprintf(" /*!%d%02d00 , %s */", since.Major, since.Minor, strings.Join(later[since], ", "))
+		list += fmt.Sprintf(" /*!%d , %s */", since.First().ID(), strings.Join(later[since], ", "))
 	}
 	return []string{"GRANT " + list + " ON *.* TO " + Grantee(c.Control)}
 }

@@ -109,7 +109,7 @@ func (s *Transactions) begin(first *replication.BinlogEvent) (Step, error) {
 	if oldest == noVersion || e.OriginalServerVersion == noVersion {
 		oldest = 0
 	}
-	version := topology.Version{Major: int(oldest / 10000), Minor: int(oldest / 100 % 100), Patch: int(oldest % 100)}
+	version := topology.VersionOfID(int(oldest))
 	return Step{Begins: true, GTID: gtid, Committed: e.OriginalCommitTime().UTC(), OldestVersion: version}, nil
 }
 

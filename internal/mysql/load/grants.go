@@ -6,10 +6,8 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/topology"
 )
-
-// renamedPrivileges are those that a later series has under other names (8.4).
-var renamedPrivileges = map[string][]string{"SET_USER_ID": {"SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER"}}
 
 // splitGrant cuts a statement of SHOW GRANTS into one for each privilege, column and
 // role: of those the server may refuse one and take the others.
@@ -61,7 +59,7 @@ func splitList(list string) []string {
 // renamed is a grant of one privilege under its later names, empty if it has none.
 func renamed(statement string) (out []string) {
 	name, rest, _ := strings.Cut(strings.TrimPrefix(statement, "GRANT "), " ")
-	for _, later := range renamedPrivileges[name] {
+	for _, later := range topology.PrivilegeSuccessors(name) {
 		out = append(out, "GRANT "+later+" "+rest)
 	}
 	return slices.Clip(out)

@@ -17,6 +17,7 @@ var parsers = []struct {
 	{"internal/mysql/sqltext", "looks for SQL comments or quotes", regexp.MustCompile(`"/\*!?"|/\\\*\[\^|/\\\*\.|(== |case )'` + "`'")},
 	{"internal/mysql/sqltext", "parses foreign keys", regexp.MustCompile(`FOREIGN KEY \\\(|REFERENCES \(\?`)},
 	{"internal/topology", "parses MySQL's version", regexp.MustCompile(`Sscanf\(.*"%d\.%d|(Split|SplitN|Cut)\((?i:[\w.]*version), "\."`)},
+	{"internal/topology", "compares or builds MySQL's version", regexp.MustCompile(`\.AtLeast\(\d|topology\.(Version|Series)\{[^}]`)},
 }
 
 func TestEachParserExistsOnce(t *testing.T) {
