@@ -98,7 +98,7 @@ func LeftAfterRelease(c topology.Case, leaving []string, plan *Plan, done []Note
 		}
 		s, _ := c.Chain.Server(name)
 		text := fmt.Sprintf("%s of %s (%s) %s. ", name, c.Chain.Product, s.Addr(), why)
-		sourceOff, replicaOff := p.Spell(name, sourceOffSQL), p.Spell(name, replicaOffSQL)
+		sourceOff, replicaOff := p.Spell(name, sourceOffSQL)+p.SpellingDoubt(name), p.Spell(name, replicaOffSQL)+p.SpellingDoubt(name)
 		switch {
 		case s.Seat == topology.Master:
 			left = slices.Insert(left, 0, text+"Unless mysqld restarts, run there, before you change its replicas: "+sourceOff)

@@ -109,7 +109,7 @@ func (s Situation) awayReplica() string {
 // orUnprotected adds the last way out of a stall. Mode observe is never refused.
 func (s Situation) orUnprotected(t Task) Task {
 	master := s.Seen.Chain.Master()
-	t.Text += fmt.Sprintf(" Or go on unprotected: \"failoverd mode %s observe\", then %s at %s.",
-		s.Seen.Chain.Product, s.Seen.Spell(master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF"), master)
+	t.Text += fmt.Sprintf(" Or go on unprotected: \"failoverd mode %s observe\", then %s at %s%s.",
+		s.Seen.Chain.Product, s.Seen.Spell(master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF"), master, s.Seen.SpellingDoubt(master))
 	return t
 }

@@ -3,19 +3,30 @@ package topology
 import "strings"
 
 // Spell returns a text for a person, such as SQL to run at the server, with the variables named as the server has them.
-// f is nil for a server that was not seen: the text then has the new names.
-func (f *Facts) Spell(text string) string {
-	if f == nil {
-		return text
+func (f *Facts) Spell(text string) string { return spell(text, f.Aliases) }
+
+// Spell is Facts.Spell for the named server as it was last seen. For one that never was, the text keeps the new names: see SpellingDoubt.
+func (f *Fitness) Spell(server, text string) string {
+	if e := f.of(server); e != nil {
+		return spell(text, e.lasting.aliases)
 	}
-	for name, alias := range f.Aliases {
+	return text
+}
+
+func spell(text string, aliases map[string]string) string {
+	for name, alias := range aliases {
 		text = strings.ReplaceAll(text, name, alias)
 	}
 	return text
 }
 
-// Spell is Facts.Spell with the latest facts of the named server.
-func (p *Assessment) Spell(server, text string) string {
-	facts, _ := p.Facts(server)
-	return facts.Spell(text)
+// oldPluginRemark follows a statement for a server whose semi-sync plugins are not known.
+const oldPluginRemark = ". The old semi-sync plugins have master for source, and slave for replica, in their variables"
+
+// SpellingDoubt is a sentence to append to advice with Spell, if the named server was never seen. Otherwise it is empty.
+func (f *Fitness) SpellingDoubt(server string) string {
+	if f.version(server) == "" {
+		return oldPluginRemark
+	}
+	return ""
 }

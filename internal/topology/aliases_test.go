@@ -2,6 +2,7 @@ package topology
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -21,4 +22,18 @@ func TestAdviceNamesVariablesAsItsServerDoes(t *testing.T) {
 
 	_, why = changed(t, stranger).Protection()
 	assert.Contains(t, why, "slave for replica", "the plugins of an outsider are not known")
+}
+
+func TestAdviceForUnseenServerHasLastKnownNamesOrBoth(t *testing.T) {
+	const name, alias = "rpl_semi_sync_source_enabled", "rpl_semi_sync_master_enabled"
+	lost := changed(t, at("a", func(f *Facts) { f.Aliases = map[string]string{name: alias} }),
+		sighted("a", func(s *Sighting) { s.Contact, s.FactsAge = Refused, Duration(time.Hour) }),
+		func(c *Case) { c.Settled = Duration(time.Minute) })
+	facts, _ := lost.Facts("a")
+	require.Nil(t, facts, "they are from before the last plan")
+	assert.Equal(t, alias, lost.Spell("a", name)+lost.SpellingDoubt("a"))
+
+	never := changed(t, sighted("a", func(s *Sighting) { s.Contact, s.Facts = Refused, nil }))
+	assert.Equal(t, name, never.Spell("a", name))
+	assert.Contains(t, never.SpellingDoubt("a"), "master for source")
 }

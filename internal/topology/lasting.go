@@ -3,6 +3,7 @@ package topology
 // lastingFacts are those that no plan changes. They count however old the probe is, so a dead master still has them.
 type lastingFacts struct {
 	version               string
+	aliases               map[string]string
 	logins                *Logins // watchers of earlier releases do not tell them
 	versionAge, loginsAge Duration
 }
@@ -13,7 +14,7 @@ func (l *lastingFacts) add(f *Facts, age Duration) {
 		return
 	}
 	if l.version == "" || age < l.versionAge {
-		l.version, l.versionAge = f.Version, age
+		l.version, l.aliases, l.versionAge = f.Version, f.Aliases, age
 	}
 	if f.Logins != nil && (l.logins == nil || age < l.loginsAge) {
 		l.logins, l.loginsAge = f.Logins, age

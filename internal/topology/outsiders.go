@@ -20,8 +20,7 @@ const disarmSQL = "SET PERSIST rpl_semi_sync_replica_enabled = OFF; STOP REPLICA
 
 // Remedy says how its acknowledgements are ended.
 func (o Outsider) Remedy() string {
-	return fmt.Sprintf("at %s run %s. The old semi-sync plugin has slave for replica in its variable. If that host is gone, run KILL %d at %s",
-		o.Host, disarmSQL, o.Session, o.Source)
+	return fmt.Sprintf("at %s run %s. If that host is gone, run KILL %d at %s", o.Host, disarmSQL+oldPluginRemark, o.Session, o.Source)
 }
 
 // Outsiders are those of all servers that take part.
