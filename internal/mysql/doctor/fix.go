@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -39,7 +40,7 @@ type Unfixed struct {
 func PlanFixes(ctx context.Context, chain topology.Chain, c mysql.Credentials) (fixes []Fix, left []Unfixed) {
 	examinations := examineAll(ctx, chain, c)
 	for _, x := range examinations {
-		x.gathered.readPrivileges(ctx, x.Server, c)
+		x.gathered.readForFixes(ctx, x.Server, c)
 		for _, f := range x.Findings {
 			if f.Level == OK {
 				continue
@@ -108,7 +109,7 @@ func (f Fix) recheck(ctx context.Context, c mysql.Credentials) (Finding, serverS
 	control := conn.Open(ctx, conn.Login{Addr: f.Server.Addr(), Account: c.Control, TLS: c.TLS}, conn.ForAnything)
 	defer control.Close()
 	e, err := readServer(ctx, f.at, c, control)
-	e.readPrivileges(ctx, f.Server, c)
+	e.readForFixes(ctx, f.Server, c)
 	for _, now := range checkRequirementsAlone(e) {
 		if now.Requirement == f.Requirement {
 			return now, e, err
@@ -117,13 +118,35 @@ func (f Fix) recheck(ctx context.Context, c mysql.Credentials) (Finding, serverS
 	return Finding{}, e, errors.New("there is no such requirement")
 }
 
-// readPrivileges notes which of the privileges that only fixes need the control account has at server s. Unknown ones count as missing.
-func (e *serverState) readPrivileges(ctx context.Context, s topology.Server, c mysql.Credentials) {
+// readForFixes reads what only fixes need to know of server s. A privilege that is unknown counts as missing.
+func (e *serverState) readForFixes(ctx context.Context, s topology.Server, c mysql.Credentials) {
 	control := conn.Open(ctx, conn.Login{Addr: s.Addr(), Account: c.Control, TLS: c.TLS}, conn.ForAnything)
 	defer control.Close()
 	if grants, err := control.Grants(ctx); err == nil {
 		e.mayPersistOnly = len(conn.NotGranted(grants, conn.PersistOnlyPrivileges, nil)) == 0
 		e.mayCreateHeartbeat = conn.GrantedIn(grants, "CREATE", mysql.HeartbeatDatabase)
+	}
+	e.acknowledged = e.Facts.Source.Waiting > 0 && awaitAcknowledgement(ctx, control)
+}
+
+// acknowledgementTimeout is how long a commit may wait for a replica that works.
+const acknowledgementTimeout = 2 * time.Second
+
+// awaitAcknowledgement reports whether a commit at the master is acknowledged in time, or none waits any more.
+func awaitAcknowledgement(ctx context.Context, master *conn.Session) bool {
+	var before []string
+	for giveUp := time.Now().Add(acknowledgementTimeout); ; {
+		late := time.Now().After(giveUp)
+		now, err := master.Lines(ctx, "count acknowledged commits", acknowledgedSQL)
+		switch {
+		case err != nil:
+			return false
+		case len(now) == 0, before != nil && !slices.Equal(now, before):
+			return true
+		case late || !retry.Sleep(ctx, 20*time.Millisecond):
+			return false
+		}
+		before = now
 	}
 }
 

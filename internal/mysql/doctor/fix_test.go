@@ -135,7 +135,10 @@ func TestFixLeavesAckersAndOpenServersAlone(t *testing.T) {
 		{"nobody acknowledges", "semi-sync-lossless", with(func(e *serverState) { e.Facts.Source.Acks = 1 }), "left: commits would wait at once"},
 		{"commits wait already", "semi-sync-lossless", with(func(e *serverState) {
 			e.Facts.Source = topology.SourceSemiSync{Acks: 1, Clients: 1, Waiting: 1}
-		}), "left: commits would wait at once"},
+		}), "left: commits would wait without end"},
+		{"a busy master", "semi-sync-lossless", with(func(e *serverState) {
+			e.Facts.Source, e.acknowledged = topology.SourceSemiSync{Acks: 1, Clients: 1, Waiting: 1}, true
+		}), mysql.LosslessSQL},
 		{"events", "event-scheduler", with(func(*serverState) {}), "left: events would begin to run"},
 		{"the relay log", "relay-log-recovery", with(func(*serverState) {}), "left: it needs my.cnf and a restart"},
 		{"the relay log, persisted", "relay-log-recovery", with(func(e *serverState) {

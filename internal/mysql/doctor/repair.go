@@ -110,9 +110,15 @@ func shortenHeartbeat(e serverState) (change, string) {
 }
 
 // makeLossless returns the change that keeps semi-sync from falling back to async, or a reason to refuse: commits would block at once.
+// A busy master always has commits that wait, so what counts is whether they are acknowledged.
 func makeLossless(e serverState) (change, string) {
-	if s := e.Facts.Source; s.Clients < max(s.Acks, 1) || s.Waiting > 0 {
-		return change{}, fmt.Sprintf("commits would wait at once, for %d replicas acknowledge: failoverd sees to that in auto mode", s.Clients)
+	const next = `. "failoverd status" says what the ackers lack; then run this command again`
+	switch s := e.Facts.Source; {
+	case s.Clients < max(s.Acks, 1):
+		return change{}, fmt.Sprintf("commits would wait at once: %d replicas acknowledge, and a commit needs %d", s.Clients,
+			max(s.Acks, 1)) + next
+	case s.Waiting > 0 && !e.acknowledged:
+		return change{}, "commits would wait without end: some wait now, and none was seen to be acknowledged" + next
 	}
 	return change{statements: []string{e.Facts.Spell(mysql.LosslessSQL)}}, ""
 }

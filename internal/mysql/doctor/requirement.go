@@ -28,6 +28,8 @@ type serverState struct {
 	mayPersistOnly bool
 	// mayCreateHeartbeat means that the control account may create the heartbeat table.
 	mayCreateHeartbeat bool
+	// acknowledged means that commits waited for semi-sync, and were then seen to go on.
+	acknowledged bool
 }
 
 // checkRequirements returns the findings of server e, except on logins and the whole chain. fitness holds the chain's evaluated probes.

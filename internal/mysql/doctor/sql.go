@@ -23,6 +23,11 @@ const (
 
 	skipNameResolveSQL = `SELECT @@GLOBAL.skip_name_resolve`
 
+	// acknowledgedSQL counts the commits that semi-sync has acknowledged, with either kind of plugin. It has no row while no commit waits.
+	// 8.0. Privilege: SELECT on performance_schema.
+	acknowledgedSQL = `SELECT SUM(IF(VARIABLE_NAME LIKE '%yes_tx', VARIABLE_VALUE, 0)) FROM performance_schema.global_status ` +
+		`WHERE VARIABLE_NAME LIKE 'Rpl_semi_sync%' HAVING SUM(VARIABLE_NAME LIKE '%wait_sessions' AND VARIABLE_VALUE <> '0')`
+
 	// instanceSQL reads hostname, port and datadir. They tell a server from a copy of it with the same UUID. Any version.
 	instanceSQL = `SELECT CONCAT_WS(' ', @@GLOBAL.hostname, @@GLOBAL.port, @@GLOBAL.datadir)`
 
