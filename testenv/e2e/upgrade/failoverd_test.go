@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/test/released"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
@@ -48,10 +50,14 @@ func upgradeFrom(t *testing.T, release released.Release) {
 		t.Helper()
 		t.Logf("%5.1f s  epoch %d  %s", time.Since(begun).Seconds(), epoch, fmt.Sprintf(format, args...))
 	}
+	// A killed master may return with errant transactions. As the manual says, its rebuild then waits for the new dump service.
+	oldDumpService, rebuildWaits := *wholeUpgrade, false
 	healthy := func() {
 		t.Helper()
 		require.NoError(t, s.Await(ctx, "health", func(p api.Product) bool {
-			return p.Verdict.Rule == "healthy" && p.Protected && p.Open == nil
+			rebuildWaits = oldDumpService && p.Verdict.Rule == topology.RuleServerQuarantined &&
+				strings.Contains(p.Waiting, "The dump service tells the watchers the recipients: upgrade it")
+			return (p.Verdict.Rule == "healthy" || rebuildWaits) && p.Protected && p.Open == nil
 		}))
 	}
 	upgrade := func(p *testenv.Program) {
@@ -123,13 +129,19 @@ func upgradeFrom(t *testing.T, release released.Release) {
 	upgradeWatcher(leader)
 
 	if *wholeUpgrade {
-		switchover() // the dump service and the web servers are old ones
+		if rebuildWaits {
+			step("a rebuild waits for the dump service")
+		} else {
+			switchover() // the dump service and the web servers are old ones
+		}
 		upgrade(s.Dump.Program)
+		oldDumpService = false
 		from := time.Now()
 		_, err := s.AwaitCopies(ctx, "a copy by the new dump service", 2*time.Minute, func(c api.Copies) bool {
 			return !c.Away && c.Newest != nil && time.Duration(c.Newest.AgeMs)*time.Millisecond < time.Since(from)
 		})
 		require.NoError(t, err)
+		healthy()
 		step("the dump service is the new program, and took a snapshot")
 	}
 	for i, web := range s.Webs {
