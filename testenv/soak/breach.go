@@ -36,6 +36,7 @@ var breaches = []breach{
 	{"has-purged", 1, way{replicas, (*round).missDump, "all other servers get the GTIDs of a dump"}},
 	{"complete-data", 2, way{replicas, (*round).filterForAWhile, "it had a filter for some seconds"}},
 	{"same-data", 2, way{replicas, (*round).differ, "it gets a row without a GTID, and verify runs"}},
+	{"delay", 1, way{[]string{candidate, slave}, (*round).delay, "delay: 5s in the inventory"}},
 	{"promote", 2, way{replicas, (*round).neverPromote, "promote: never in the inventory"}},
 	{"distinct-server-id", 1, way{replicas, (*round).takeServerID, "it gets the master's server_id"}},
 	{"distinct-server-uuid", 1, way{replicas, (*round).takeUUID, "a restart with the master's auto.cnf"}},
@@ -68,6 +69,7 @@ var breaches = []breach{
 	{"source-delay", 1, byLink("SQL_THREAD", "SOURCE_DELAY", "3600", "0")},
 	{"receiver", 1, byStopping("IO_THREAD")},
 	{"applier", 1, byStopping("SQL_THREAD")},
+	{"logins", 1, way{replicas, (*round).lockOut, "an account of the master is locked there"}},
 	{"control-account", 1, byLocking(testenv.Accounts.Control)},
 	{"replication-account", 1, byLocking(testenv.Accounts.Replication)},
 }
@@ -153,13 +155,27 @@ func byLocking(a testenv.Account) way {
 	alter := "SET SESSION sql_log_bin = OFF; ALTER USER " + a.User
 	return way{anywhere, func(r *round, ctx context.Context, s *testenv.Server) error {
 		r.afterwardsEverywhere(func(ctx context.Context, s *testenv.Server) error {
-			if locked, err := holds(ctx, s, "SELECT account_locked = 'Y' FROM mysql.user WHERE User = '"+a.User+"'"); !locked {
+			if locked, err := holds(ctx, s, "SELECT COUNT(*) FROM mysql.user WHERE account_locked = 'Y' AND User = '"+a.User+"'"); !locked {
 				return err
 			}
 			return despiteReadOnly(ctx, s, alter+" ACCOUNT UNLOCK")
 		})
 		return despiteReadOnly(ctx, s, alter+" ACCOUNT LOCK")
 	}, "the account " + a.User + " is locked"}
+}
+
+// lockOut locks an account at s that the workloads do not use, so that writes go on if s is promoted.
+func (r *round) lockOut(ctx context.Context, s *testenv.Server) error {
+	visitor := testenv.Account{User: "visitor"}
+	// Each server gets it by itself: a commit at the master may wait for as long as the round lasts.
+	for _, at := range r.Chain.Servers {
+		if !at.Ended() {
+			if err := despiteReadOnly(ctx, at, "SET SESSION sql_log_bin = OFF; CREATE USER IF NOT EXISTS "+visitor.User); err != nil {
+				return err
+			}
+		}
+	}
+	return byLocking(visitor).do(r, ctx, s)
 }
 
 func (r *round) addChannel(ctx context.Context, s *testenv.Server) error {

@@ -25,11 +25,9 @@ var (
 	binary = flag.String("binary", "", "the failoverd program; it is built when empty")
 )
 
-// ofUpgrades are the requirements that a second series of MySQL breaks: testenv/e2e/upgrade does that.
-var ofUpgrades = []string{topology.ReqOlderSeries, topology.ReqLogins}
-
+// bearsOnSafety leaves out the requirement that only a second series of MySQL breaks: testenv/e2e/upgrade does that.
 func bearsOnSafety(row topology.Requirement) bool {
-	return row.Bars|row.Weakens != 0 && !slices.Contains(ofUpgrades, row.Name)
+	return row.Bars|row.Weakens != 0 && row.Name != topology.ReqOlderSeries
 }
 
 func breachesOf(row topology.Requirement) []breach {
@@ -41,8 +39,7 @@ func TestEveryRequirementThatBearsOnSafetyCanBeBroken(t *testing.T) {
 	for _, row := range topology.Requirements {
 		ways := breachesOf(row)
 		known += len(ways)
-		elsewhere := row.Name == topology.ReqDelay // it is promote and source-delay together, and testenv/e2e/protected has it
-		assert.False(t, bearsOnSafety(row) && len(ways) == 0 && !elsewhere, "%s needs a row in breaches", row.Name)
+		assert.False(t, bearsOnSafety(row) && len(ways) == 0, "%s needs a row in breaches", row.Name)
 	}
 	assert.Equal(t, len(breaches), known, "a breach is named after no requirement")
 }

@@ -91,11 +91,29 @@ func (r *round) remove(ctx context.Context, s *testenv.Server) error {
 }
 
 func (r *round) neverPromote(ctx context.Context, s *testenv.Server) error {
-	const never = ", promote: never"
+	const key = "promote: never"
+	r.afterwards(func(ctx context.Context) error { return r.removeServerKey(ctx, key) })
+	return r.addServerKey(ctx, s, key)
+}
+
+// delay makes s a delayed replica for the round. Its SOURCE_DELAY outlasts the key.
+func (r *round) delay(ctx context.Context, s *testenv.Server) error {
+	const key = "delay: 5s"
 	r.afterwards(func(ctx context.Context) error {
-		return r.edit(ctx, func(text string) string { return strings.ReplaceAll(text, never, "") })
+		if err := r.removeServerKey(ctx, key); err != nil {
+			return err
+		}
+		return ifReplica(ctx, s, "STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 0", "START REPLICA SQL_THREAD")
 	})
-	return r.edit(ctx, func(text string) string { return strings.Replace(text, "{name: "+s.Name, "{name: "+s.Name+never, 1) })
+	return r.addServerKey(ctx, s, key)
+}
+
+func (r *round) addServerKey(ctx context.Context, s *testenv.Server, key string) error {
+	return r.edit(ctx, func(text string) string { return strings.Replace(text, "{name: "+s.Name, "{name: "+s.Name+", "+key, 1) })
+}
+
+func (r *round) removeServerKey(ctx context.Context, key string) error {
+	return r.edit(ctx, func(text string) string { return strings.ReplaceAll(text, ", "+key, "") })
 }
 
 // withPolicy gives the product a key for the round.
