@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -87,6 +88,42 @@ func TestAnOutsideChannelAtTheMasterRefusesASwitchover(t *testing.T) {
 			d.recovers()
 		})
 	}
+}
+
+func TestDefaultOutsideChannelIsAttachedByTheGivenStatements(t *testing.T) {
+	d := shared(t)
+	source, account := d.spare(), testenv.Accounts.Replication
+	d.sql(source, "SET GLOBAL read_only = OFF", "CREATE DATABASE erp", "CREATE TABLE erp.t (id SERIAL)")
+	d.sql(d.master, fmt.Sprintf("CHANGE REPLICATION SOURCE TO SOURCE_HOST = '%s', SOURCE_PORT = %d, SOURCE_USER = '%s', "+
+		"SOURCE_PASSWORD = '%s', SOURCE_AUTO_POSITION = 1, GET_SOURCE_PUBLIC_KEY = 1",
+		source.Host, source.Port, account.User, account.Password), "START REPLICA")
+	d.awaitValue(d.slave, "SELECT COUNT(*) FROM erp.t", "0")
+	d.setOwnDelay("1") // the probe that brings this into the journal brings the channel too
+
+	d.master.Kill()
+	next := d.failsOver()
+	left := "the default channel from " + source.Addr() + " was left behind"
+	d.statusPrints(left)
+	d.sql(source, "INSERT INTO erp.t VALUES ()") // the old master may get it when it starts
+	d.do(d.master.Start)
+	d.await("the old master is judged", func(p api.Product) bool {
+		return p.Open == nil && !slices.ContainsFunc(p.Servers, func(s api.Server) bool { return s.Standing == topology.Out })
+	})
+
+	status := d.statusPrints(left)
+	attach := regexp.MustCompile(`CHANGE REPLICATION SOURCE[^"]+`).FindString(status)
+	d.sql(next, strings.Split(strings.Replace(attach, "<password>", account.Password, 1), "; ")...)
+	d.awaitValue(next, "SELECT COUNT(*) FROM erp.t", "1")
+	if remove := regexp.MustCompile(`STOP REPLICA FOR CHANNEL ''[^"]+`).FindString(status); remove != "" { // else its rejoin was faster
+		d.sql(d.master, strings.Split(remove, "; ")...)
+	}
+	d.await("the task has ended", func(p api.Product) bool { return settled(p) && !strings.Contains(p.Summary.Do.Text, "CHANNEL") })
+	d.sql(source, "INSERT INTO erp.t VALUES ()")
+	d.awaitValue(d.slave, "SELECT COUNT(*) FROM erp.t", "2")
+	d.await("the old master is back", healthy)
+
+	d.sql(next, "STOP REPLICA", "RESET REPLICA ALL", "DROP DATABASE erp")
+	d.recovers()
 }
 
 func TestOutsideChannelIsAttachedByTheGivenStatements(t *testing.T) {
