@@ -16,6 +16,26 @@ func (w *World) checkDelays() {
 	}
 }
 
+// undelayed counts the servers that the inventory lets be master or acker.
+func (w *World) undelayed() (n int) {
+	for _, s := range w.servers {
+		n += b2i(s.info.Delay == 0)
+	}
+	return n
+}
+
+// repairIfOnlyDelayedIsLeft starts the lost servers if the only replica that is left is a delayed one: it never acknowledges.
+func (t *story) repairIfOnlyDelayedIsLeft() {
+	w, up := t.w, 0
+	for _, s := range w.servers {
+		up += b2i(s.up() && s.info.Delay == 0)
+	}
+	if up < 2 && w.undelayed() < len(w.servers) {
+		t.wait(soon)
+		t.repair()
+	}
+}
+
 // heldBack says that the applier has to wait for SOURCE_DELAY to pass.
 func (s *server) heldBack() bool {
 	l := s.link

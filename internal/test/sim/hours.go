@@ -58,7 +58,7 @@ func (w *World) survives(without *server) bool {
 	left, heirs := 0, 0
 	for _, info := range w.product().Chain.Servers {
 		s := w.byName(info.Name)
-		if s == without || !s.up() || info.Standing != topology.In {
+		if s == without || !s.up() || info.Standing != topology.In || info.Delay > 0 {
 			continue
 		}
 		left++

@@ -77,6 +77,7 @@ func pausedThenRack(w *World) func() {
 				also.kill(true)
 			}
 		})
+		t.repairIfOnlyDelayedIsLeft()
 		t.served(soon, "a rack was lost in a pause")
 		t.resume()
 	})

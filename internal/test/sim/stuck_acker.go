@@ -22,7 +22,7 @@ func stuckThenDead(w *World) func() {
 				mend = w.isolate(m.node(), webNode)
 			}
 		})
-		if adapted && w.protected() && len(w.servers) > 3 {
+		if adapted && w.protected() && w.undelayed() > 3 {
 			t.wait(15 * time.Second)
 			if w.alone && w.masterNow() == m {
 				w.fail("%s is not replaced while %s is stuck: %s", m.info.Name, s.info.Name, w.state())

@@ -145,6 +145,7 @@ func hourApart(w *World) func() {
 		t.quietly(3 * time.Second)
 		m := w.masterNow()
 		t.breaks("the master's host is lost", func() { m.kill(true) })
+		t.repairIfOnlyDelayedIsLeft()
 		t.served(soon, "the second host was lost")
 	})
 	return nil
