@@ -19,7 +19,7 @@ type applierSetup struct {
 	delay        time.Duration // without parking
 	parked       bool
 	autoPosition bool
-	failed       bool // it stopped with an error
+	failure      int64 // the error that stopped it, 0 for none
 }
 
 // unparked splits a SOURCE_DELAY into the delay that a person set and the parking.
@@ -30,7 +30,7 @@ func unparked(delay time.Duration) (own time.Duration, parked bool) {
 func (s *Server) applierSetup(ctx context.Context, op string) (setup applierSetup, err error) {
 	err = s.read(ctx, op, s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var seconds int64
-		err := cn.QueryRowContext(ctx, applierSetupSQL).Scan(&seconds, &setup.autoPosition, &setup.failed)
+		err := cn.QueryRowContext(ctx, applierSetupSQL).Scan(&seconds, &setup.autoPosition, &setup.failure)
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil
 		}

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -29,7 +30,7 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 	if err != nil {
 		return err
 	}
-	if setup.autoPosition && !setup.failed {
+	if setup.autoPosition && !slices.Contains(unreadable, setup.failure) {
 		return s.moveLink(ctx, op, setup, func(ctx context.Context, cn *sql.Conn, before linkState) error {
 			return changeSource(ctx, cn, before, "")
 		})
@@ -43,7 +44,8 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 }
 
 // moveLink runs changeSource with the receiver stopped and the applier running, which keeps the relay log. Neither lag, nor a lock,
-// nor a delay holds that up. The applier rolls half a transaction back when it comes to the first event of the new source.
+// nor a delay holds that up, nor a statement that fails: a parked applier does not get to it. The applier rolls half a transaction back
+// when it comes to the first event of the new source.
 func (s *Server) moveLink(ctx context.Context, op string, setup applierSetup,
 	changeSource func(context.Context, *sql.Conn, linkState) error) error {
 	before, err := s.link(ctx, op)
@@ -74,7 +76,10 @@ func (s *Server) moveLink(ctx context.Context, op string, setup applierSetup,
 		return exec(ctx, cn, StartReceiverSQL)
 	})
 	err = s.resume(ctx, linkState{receiver: before.receiver}, err)
-	if setup.parked || !before.applies {
+	switch {
+	case setup.failure != 0: // without its error it would look stopped by a person
+		return errors.Join(err, s.SetDelay(ctx, setup.delay))
+	case setup.parked || !before.applies:
 		return errors.Join(err, s.stopWithDelay(ctx, op, setup.delay))
 	}
 	return err

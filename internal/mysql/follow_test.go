@@ -74,6 +74,33 @@ func TestReplicaMovesDuringBackup(t *testing.T) {
 	}
 }
 
+func TestReplicaWithAFailedApplierMovesWithItsRelayLog(t *testing.T) {
+	w, ctx := world(t), t.Context()
+	a, slave := w.A.(*realNode), w.C.(*realNode)
+	unlogged := func(statement string) {
+		backup(t, slave, "SET GLOBAL super_read_only = OFF", "SET sql_log_bin = 0", statement, "SET GLOBAL super_read_only = ON")
+	}
+	failed := func(f topology.Facts) bool { return f.Link.SQLError != "" && f.Link.SQL == topology.Off }
+	require.NoError(t, slave.server.WaitExecuted(ctx, executedBy(t, a), time.Minute))
+	unlogged("RENAME TABLE shop.facts TO shop.away")
+	require.Equal(t, servertest.Acked, <-a.Write("before"))
+	pending := executedBy(t, a)
+	mysqltest.AwaitFacts(t, slave.server, "its applier fails", failed)
+	require.NoError(t, w.B.Server().StopReceiver(ctx))
+
+	require.NoError(t, slave.server.StopReceiver(ctx))
+	require.NoError(t, slave.server.SetReplicaSemiSync(ctx, true))
+	require.NoError(t, slave.server.Follow(ctx, a.Place(), topology.LinkTLS{}))
+	require.Equal(t, servertest.Acked, <-a.Write("after"))
+	mysqltest.AwaitFacts(t, slave.server, "its error shows again", failed)
+
+	a.Freeze() // nothing can be fetched again
+	defer a.Thaw()
+	unlogged("RENAME TABLE shop.away TO shop.facts")
+	require.NoError(t, slave.server.StartApplier(ctx))
+	require.NoError(t, slave.server.WaitExecuted(ctx, pending, time.Minute))
+}
+
 // A leader died while it moved a replica whose applier was stopped.
 func TestParkedApplierCountsAsStopped(t *testing.T) {
 	w, ctx := world(t), t.Context()

@@ -302,8 +302,9 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
 
 	// applierSetupSQL reads an applierSetup. 8.0. Privilege: SELECT on performance_schema's replication tables.
 	applierSetupSQL = `SELECT a.DESIRED_DELAY, c.AUTO_POSITION = '1',
- EXISTS (SELECT 1 FROM performance_schema.replication_applier_status_by_coordinator WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0)
- OR EXISTS (SELECT 1 FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0)
+ COALESCE(
+  (SELECT NULLIF(MAX(LAST_ERROR_NUMBER), 0) FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = ''),
+  (SELECT MAX(LAST_ERROR_NUMBER) FROM performance_schema.replication_applier_status_by_coordinator WHERE CHANNEL_NAME = ''), 0)
  FROM performance_schema.replication_applier_configuration a
  JOIN performance_schema.replication_connection_configuration c USING (CHANNEL_NAME) WHERE CHANNEL_NAME = ''`
 	// delaySQL: see stopWithDelay for what must run. 8.0.23. Privilege: REPLICATION_SLAVE_ADMIN.

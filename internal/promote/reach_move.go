@@ -15,9 +15,10 @@ func endLink(ctx context.Context, s stepContext, server Server, found topology.F
 	if err := server.StopReceiver(ctx); err != nil {
 		return "", err
 	}
+	var stuck error
 	if found.Link.SQLError != "" {
-		if err := restart(ctx, s, server); err != nil {
-			return "", err
+		if stuck = restart(ctx, s, server); stuck != nil && !errors.Is(stuck, errStuck) {
+			return "", stuck
 		}
 	} else if found.Link.ApplierStopped() && s.startsApplier(found) {
 		if err := server.StartApplier(ctx); err != nil {
@@ -34,6 +35,10 @@ func endLink(ctx context.Context, s stepContext, server Server, found topology.F
 	}
 	acker := s.chain.IsAcker(s.step.Server)
 	switch {
+	case stuck != nil && surplus.Empty() && facts.Link.Movable():
+		return "", nil
+	case stuck != nil:
+		return "", stuck
 	case surplus.Empty() && facts.Link.AutoPosition:
 		return "", keepRelayLog(ctx, s, server, facts)
 	case facts.Link.HoldsBack() && !(acker && surplus.Empty()):

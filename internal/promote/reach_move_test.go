@@ -12,7 +12,7 @@ import (
 )
 
 func (h *held) StartApplier(context.Context) error {
-	if h.facts.Link != nil {
+	if h.facts.Link != nil && h.facts.Link.SQLError == "" {
 		h.facts.Link.SQL = topology.On
 	}
 	return nil
@@ -32,6 +32,7 @@ func TestReplicaMovesWithItsRelayLog(t *testing.T) {
 	const old = "0a000000-0000-4000-8000-00000000000a"
 	const hour = topology.Duration(time.Hour)
 	atMaster := topology.GTIDSpan(old, 1, 9)
+	failed, torn := topology.Link{SQL: topology.Off, SQLError: "1064"}, topology.Link{SQL: topology.Off, SQLError: "13121", Torn: true}
 	for name, c := range map[string]struct {
 		kind     Kind
 		acker    bool
@@ -51,6 +52,9 @@ func TestReplicaMovesWithItsRelayLog(t *testing.T) {
 		"locked, with a surplus":    {kind: Mend, link: topology.Link{SQL: topology.On}, received: 10, stays: true, err: ErrNotYet},
 		"delayed, with a surplus":   {kind: Reform, acker: true, link: topology.Link{SQL: topology.On, Delay: hour}, received: 10, emptied: true},
 		"stopped, with a surplus":   {kind: Reform, acker: true, link: topology.Link{SQL: topology.Off}, received: 10, emptied: true},
+		"failed":                    {kind: Reform, acker: true, link: failed, received: 9},
+		"failed, with a surplus":    {kind: Reform, acker: true, link: failed, received: 10, stays: true, err: errStuck},
+		"unreadable":                {kind: Reform, acker: true, link: torn, received: 9, stays: true, err: errStuck},
 	} {
 		t.Run(name, func(t *testing.T) {
 			chain := topology.Chain{Policy: topology.DefaultPolicy(), Servers: []topology.Server{

@@ -144,11 +144,19 @@ func purgedBefore(p *topology.Assessment, step Step) string {
 	return step.Server + " lacks transactions that " + step.Source + " has in no binary log, and could not acknowledge for it"
 }
 
-// unmovable says that the step's server cannot change its source. MySQL would drop the relay log, which its applier cannot execute.
+// unmovable says that the step's server cannot be counted on to change its source, for its applier cannot execute the relay log. MySQL
+// would drop that, or it may hold what the next master never gets: see endLink.
 func unmovable(p *topology.Assessment, step Step) string {
 	if !p.Stuck(step.Server) || follows(p, step.Server, step.Source) {
 		return ""
 	}
 	facts, _ := p.Facts(step.Server)
-	return step.Server + " cannot change its source to acknowledge for " + step.Source + ", for its applier stops: " + facts.Link.SQLError
+	why := step.Server + " cannot change its source to acknowledge for " + step.Source
+	if facts.Link.Movable() {
+		if step.Source == p.Chain.Master() {
+			return ""
+		}
+		why += " if it has received more"
+	}
+	return why + ", for its applier stops: " + facts.Link.SQLError
 }

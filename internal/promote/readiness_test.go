@@ -108,6 +108,18 @@ func TestReadiness(t *testing.T) {
 				f.Link.SQL, f.Link.SQLError, f.Executed = topology.Off, "1062", topology.GTIDSet{}
 			})
 		}, ObstacleServers, ready, "d cannot change its source"},
+		"only slave cannot execute its relay log": {func(s *site) {
+			s.keep("a", "b", "c")
+			s.facts("c", func(f *topology.Facts) {
+				f.Link.SQL, f.Link.SQLError, f.Executed = topology.Off, "1064", topology.GTIDSet{}
+			})
+		}, ready, ready, ""},
+		"only slave cannot read its relay log": {func(s *site) {
+			s.keep("a", "b", "c")
+			s.facts("c", func(f *topology.Facts) {
+				f.Link.SQL, f.Link.SQLError, f.Link.Torn, f.Executed = topology.Off, "13121", true, topology.GTIDSet{}
+			})
+		}, ready, ObstacleServers, "c cannot change its source"},
 		"only other replica is delayed": {func(s *site) { s.keep("a", "b", "d"); s.delay("d") }, ObstacleNoAcker, ready, "until a third server"},
 		"dump slave is delayed":         {func(s *site) { s.delay("d") }, ready, ready, ""},
 		"two servers":                   {func(s *site) { s.keep("a", "b") }, ObstacleNoAcker, ObstacleNoAcker, "no server could acknowledge"},

@@ -37,8 +37,8 @@ type Server interface {
 	// StartApplier starts the SQL thread and leaves the IO thread alone.
 	StartApplier(ctx context.Context) error
 	// Follow points the server at source with GTID auto-position and starts the receiver. The link has at least the given TLS.
-	// An earlier link keeps its relay log and its delay, and its applier stays running or stopped. Only a link without
-	// auto-position, or whose applier stopped with an error, is replaced as by ForgetSource. A new link has both threads running.
+	// An earlier link keeps its relay log and its delay, and its applier stays running or stopped. One that stopped with an error
+	// tries again. A link that is not Movable is replaced as by ForgetSource. A new link has both threads running.
 	Follow(ctx context.Context, source topology.Server, tls topology.LinkTLS) error
 	// ForgetSource stops replication and removes the link (RESET REPLICA ALL). It refuses with ErrNotYet while the
 	// relay log holds what is not executed; the receiver is then stopped.

@@ -49,7 +49,7 @@ func TestStatusNamesTheNextStepOfAnUpgrade(t *testing.T) {
 func TestStoppedFallbackIsUpgradedAndNotRebuilt(t *testing.T) {
 	s := upgrading(t, "d")
 	link := s.facts("d").Link
-	link.SQL, link.SQLError = topology.Off, "syntax error"
+	link.SQL, link.SQLError, link.SourceAddr = topology.Off, "syntax error", s.chain().Servers[1].Addr()
 	s.c.Resting = []string{"applier-stopped/d"}
 	assert.Contains(t, s.text(), "Upgrade MySQL there")
 	assert.NotContains(t, s.text(), "rebuil")

@@ -71,7 +71,7 @@ func (p *Assessment) FallbackAcker(master string, may func(name string) bool) (b
 		switch seen := p.seen[s.Name]; {
 		case p.follows(seen, source):
 			return s.Name
-		case best == "" && seen.stuck() == 0: // MySQL would drop the relay log of a stuck one that moves
+		case best == "" && !seen.pinned():
 			best = s.Name
 		}
 	}
@@ -81,6 +81,21 @@ func (p *Assessment) FallbackAcker(master string, may func(name string) bool) (b
 // spareFallback is FallbackAcker for the present master, beside its present ackers.
 func (p *Assessment) spareFallback() string {
 	return p.FallbackAcker(p.master.Name, func(name string) bool { return !p.Chain.IsAcker(name) && !p.rests(RuleAckersLost, name) })
+}
+
+// properSource is Chain.SourceOf, but a fallback whose applier has stopped follows the candidate in any seat. It could not pass on
+// what it alone had received from the master, and with that it could not acknowledge for the next one.
+func (p *Assessment) properSource(name string) string {
+	candidate, ok := p.Chain.At(Candidate)
+	s := p.seen[name]
+	if !ok || candidate.Standing != In || candidate.Name == name || p.Chain.IsAcker(name) || !p.IsFallback(name) || s.facts == nil {
+		return p.Chain.SourceOf(name)
+	}
+	// An applier that was just started again shows no error for a moment.
+	if s.broken() || p.follows(s, candidate) && !s.facts.Executed.Contains(s.facts.Held()) {
+		return candidate.Name
+	}
+	return p.Chain.SourceOf(name)
 }
 
 // GoesBack says that the promotion of target takes the chain back to an older series. It is empty if it does not.

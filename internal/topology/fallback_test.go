@@ -29,6 +29,15 @@ func TestFallbackGivesUpTheCandidatesSeat(t *testing.T) {
 	assert.Equal(t, "c", f.server)
 }
 
+func TestStoppedFallbackFollowsTheCandidate(t *testing.T) {
+	assert.Equal(t, "a", changed(t, olderAt("d")).SourceFor("d").Name)
+	stopped := at("d", func(f *Facts) { f.Link.SQL, f.Link.SQLError, f.Executed = Off, "1064", GTIDSet{} })
+	p := changed(t, olderAt("d"), stopped)
+	assert.Equal(t, "b", p.SourceFor("d").Name)
+	retrying := at("d", func(f *Facts) { f.Link.SourceAddr, f.Executed = p.SourceFor("d").Addr(), GTIDSet{} })
+	assert.Equal(t, "b", changed(t, olderAt("d"), retrying).SourceFor("d").Name, "it does not move back while its error is cleared")
+}
+
 func TestFallbackIsTheLastHeir(t *testing.T) {
 	heir, _ := changed(t, olderAt("b"), masterKilled).Target()
 	assert.Equal(t, "c", heir)

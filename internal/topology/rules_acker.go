@@ -27,7 +27,8 @@ func (p *Assessment) nextOf(may func(name string) bool) string {
 		if p.hearsMaster(p.seen[s.Name]) {
 			rank += 3
 		}
-		if link := p.seen[s.Name].facts.Link; link == nil || !link.HoldsBack() && link.Drain < p.Chain.Policy.slowFailover() {
+		link := p.seen[s.Name].facts.Link
+		if link == nil || !link.HoldsBack() && link.SQLError == "" && link.Drain < p.Chain.Policy.slowFailover() {
 			rank += 6 // else a failover would wait for its relay log
 		}
 		if p.weak(s.Name, AsAcker) == nil {

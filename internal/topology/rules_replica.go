@@ -125,12 +125,12 @@ func replicaAstray(p *Assessment) (first found, ok bool) {
 // that the requirements bar as a source, or one whose newer MySQL may send what an older one does not know.
 // Every plan takes its sources from here.
 func (p *Assessment) SourceFor(name string) Server {
-	source, _ := p.Chain.Server(p.Chain.SourceOf(name))
+	source, _ := p.Chain.Server(p.properSource(name))
 	s, replica := p.seen[source.Name], p.seen[name]
 	switch {
 	case s == nil:
-	case replica != nil && replica.facts != nil && replica.stuck() > 0 && p.follows(replica, p.master):
-		return p.master // its relay log would be lost if it moved
+	case replica != nil && replica.facts != nil && replica.pinned() && p.follows(replica, p.master):
+		return p.master
 	case source.Name != p.master.Name && (p.rests(Lasting, source.Name) || p.Barred(source.Name, AsSource) != nil):
 		return p.master
 	case s.missed() >= p.quorum() && s.unanswered >= p.Chain.Policy.DeadAfter:

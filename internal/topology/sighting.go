@@ -290,6 +290,9 @@ func (l Link) HeartbeatTooLong() bool {
 // Drifted says that the link is to be set as it is configured. That too needs a running applier.
 func (l Link) Drifted() bool { return l.Drift != "" && l.SQL == On }
 
+// Movable says that the link can change its source and keep its relay log, whether or not the applier can execute that.
+func (l Link) Movable() bool { return l.AutoPosition && !l.Torn }
+
 // View is what one watcher sees of one chain at one moment.
 type View struct {
 	Watcher   string              `json:"watcher"`

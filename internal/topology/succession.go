@@ -251,6 +251,9 @@ func (s *seen) stuck() int64 {
 	return s.facts.Held().Minus(s.facts.Executed).Count()
 }
 
+// pinned says that the server would lose its relay log if it changed its source: it can neither execute nor keep it.
+func (s *seen) pinned() bool { return s.stuck() > 0 && !s.facts.Link.Movable() }
+
 // delayed says that the server holds each transaction back on purpose.
 func (s *seen) delayed() bool { return s.facts.Link != nil && s.facts.Link.Delay > 0 }
 

@@ -11,8 +11,12 @@ import (
 // Follow implements promote.Server.
 func (c *control) Follow(ctx context.Context, source topology.Server, _ topology.LinkTLS) error {
 	return c.change(ctx, "follow", func(r *request) {
-		if l := c.s.link; l != nil && l.sqlErr == "" && !c.s.disk.stuck {
+		if l := c.s.link; l != nil && (l.sqlErr == "" || !l.torn) && !c.s.disk.stuck {
 			l.move(c.w.byAddr(source.Addr()))
+			if l.sqlErr != "" {
+				l.sqlOn, l.sqlErr = true, ""
+				l.kick()
+			}
 			r.reply(nil)
 			return
 		}

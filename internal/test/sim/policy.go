@@ -30,6 +30,12 @@ var policies = []struct {
 	}},
 }
 
+// These name the policies of a chain of three, by its third seat.
+const (
+	withSlave = "three servers, with a slave"
+	withDump  = "three servers, with a dump slave"
+)
+
 // chosen are policies that no seed draws. They are played by name.
 var chosen = []struct {
 	name string
@@ -39,6 +45,8 @@ var chosen = []struct {
 		p.Durability, p.MaxLoss = topology.Async, topology.Duration(3*time.Second)
 	}},
 	{delayedDump, func(*topology.Policy) {}},
+	{withSlave, func(*topology.Policy) {}},
+	{withDump, func(*topology.Policy) {}},
 	{"two servers", func(*topology.Policy) {}},
 	{"two servers, one goes on alone", func(p *topology.Policy) { p.AloneAfter = topology.Duration(2 * time.Second) }},
 }

@@ -65,11 +65,13 @@ func Run(seed uint64, opts Options) Result {
 func (w *World) build() {
 	chain := w.chain()
 	if strings.Contains(w.opts.Scenario, upgradeChore) {
-		w.newSyntax = map[int32]bool{}
 		for _, s := range w.servers {
 			s.older = true
 		}
+	} else if strings.Contains(w.opts.Scenario, wayBackChore) {
+		w.servers[len(w.servers)-1].older = true
 	}
+	w.newSyntax = map[int32]bool{}
 	w.oracle = oracle{openings: map[uint64]int{}, plans: map[uint64]bool{}, standing: map[string]topology.Standing{}}
 	w.store = &store{w: w}
 	w.raft = &raft{w: w, state: journal.New(), voting: true}

@@ -11,6 +11,9 @@ import (
 // upgradeChore names the fault whose worlds begin on the older series.
 const upgradeChore = "major upgrade"
 
+// wayBackChore names the fault whose worlds begin with the last server on the older series.
+const wayBackChore = "the way back ends"
+
 func (s *server) version() string {
 	if s.older {
 		return "8.4.6"
@@ -89,4 +92,52 @@ func (t *story) killMasterOfMixedChain() {
 		w.fail("a server of the series of %s was in rotation, and no failover to that series has finished: %s", m.info.Name, w.state())
 	}
 	t.breaks("the old master is started", m.start)
+}
+
+// wayBackEnds stops the fallback's applier, and then loses master or candidate, again and again. Status says beforehand that writes would
+// return, and they do. Only a master that is lost before the fallback could be moved may have to be started, and status then says so.
+func wayBackEnds(w *World) func() {
+	fallback := w.servers[len(w.servers)-1]
+	w.story(func(t *story) {
+		t.quietly(factsAge)
+		w.writeNewSyntax()
+		if w.chance(3) {
+			t.loseMasterAtOnce()
+		}
+		for range 3 {
+			t.adapt()
+			t.leap(10 * time.Minute) // the hold-down
+			t.wait(w.between(factsAge, 2*factsAge))
+			lost := w.masterNow()
+			if w.chance(3) {
+				lost = w.ackerNow()
+			}
+			if p, ok := w.status(); w.alone && ok && p.Readiness.Worst().Answer == topology.No {
+				w.fail("status says that writes would not return: %+v: %s", p.Readiness.Worst(), w.state())
+			}
+			t.breaks(lost.info.Name+" is lost", func() { lost.kill(w.chance(2)) })
+			t.served(soon, lost.info.Name+" was lost")
+			t.repair()
+		}
+		t.adapt()
+		t.upgrade(fallback)
+	})
+	return nil
+}
+
+// loseMasterAtOnce loses the master while the fallback may have received more than the candidate.
+func (t *story) loseMasterAtOnce() {
+	w, m := t.w, t.w.masterNow()
+	t.wait(w.between(0, time.Second))
+	w.servers[1].freeze()
+	t.wait(w.between(0, 500*time.Millisecond))
+	t.breaks("the master is lost", func() { m.kill(w.chance(2)); w.servers[1].thaw() })
+	t.wait(soon)
+	if p, ok := w.status(); w.alone && ok && p.Summary.Do.Command == "systemctl start mysql" && p.Summary.Writes.Answer == topology.No {
+		t.repair()
+		t.served(patchy, "the old master was started, as status advised")
+		return
+	}
+	t.served(time.Second, "the master was lost, and status does not ask to start it")
+	t.repair()
 }

@@ -24,3 +24,10 @@ func TestMajorUpgradeIsSafeBesideEveryFault(t *testing.T) {
 		}
 	}
 }
+
+func TestFallbackWithAStoppedApplierAcknowledgesInAChainOfThree(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []string{withSlave, withDump} {
+		playSeeds(t, 12**upgradeSeeds, Options{Policy: policy, Scenario: wayBackChore})
+	}
+}

@@ -20,7 +20,7 @@ var unmended = []fault{
 }
 
 // chores are long work of operators. They are played by name, together with a fault.
-var chores = []fault{{"rolling restart", false, rollingRestart}, {upgradeChore, false, majorUpgrade}}
+var chores = []fault{{"rolling restart", false, rollingRestart}, {upgradeChore, false, majorUpgrade}, {wayBackChore, false, wayBackEnds}}
 
 // served within these, a chain's writes were away for no longer than they must.
 const (

@@ -281,8 +281,13 @@ func (w *World) chain() topology.Chain {
 	policy.MaxApplyLag = w.maxApplyLag
 	chain := topology.Chain{Product: Product, Policy: policy, Mode: topology.Auto, Epoch: 1}
 	seats := []topology.Seat{topology.Master, topology.Candidate, topology.Slave, topology.Dump}
-	if strings.HasPrefix(w.policyName, "two servers") {
+	switch {
+	case strings.HasPrefix(w.policyName, "two servers"):
 		seats = seats[:2]
+	case w.policyName == withSlave:
+		seats = seats[:3]
+	case w.policyName == withDump:
+		seats = append(seats[:2], topology.Dump)
 	}
 	for i, seat := range seats {
 		info := topology.Server{

@@ -16,19 +16,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
+const newerMysqld = "FAILOVERD_NEWER_MYSQLD"
+
 // TestMajorUpgradeHasAWayBack runs docs/upgrade-mysql.md under writes, and kills the master at each stage.
 func TestMajorUpgradeHasAWayBack(t *testing.T) {
-	path := os.Getenv("FAILOVERD_NEWER_MYSQLD")
-	if path == "" {
-		t.Skip("needs a second MySQL: run make test-versions, or name a newer mysqld in FAILOVERD_NEWER_MYSQLD")
-	}
-	u := newMajorUpgrade(t, e2e.Must(testenv.Inspect(t.Context(), path)))
+	u := newMajorUpgrade(t, stage.Options{Rewind: true})
+	e2e.StartDump(t, u.Stage)
 
 	u.stage("doctor warns of native passwords")
 	u.atMaster("CREATE USER legacy@'%' IDENTIFIED WITH mysql_native_password BY 'secret'")
@@ -69,12 +69,7 @@ func TestMajorUpgradeHasAWayBack(t *testing.T) {
 	e2e.AssertSameData(t, u.Stage)
 
 	u.stage("a statement of the new series ends the way back, and holds up no failover")
-	if u.older.Version[:3] == "8.0" {
-		u.atMaster("GRANT TRANSACTION_GTID_TAG ON *.* TO legacy@'%'")
-	} else {
-		u.atMaster("CREATE TABLE shop.embeddings (id INT PRIMARY KEY, v VECTOR(3))")
-	}
-	e2e.AwaitAnswers(t, u.Stage, `way back ended at `+fallback+`.*[0-9a-f]{12}:\d+.*Upgrade MySQL there`, "status", "shop")
+	u.endWayBack(fallback)
 	u.await("protection", func(p api.Product) bool { return p.Protected })
 	assert.Contains(t, u.refused("switchover", "shop", "--to", fallback, "--dry-run"), "way back ended")
 	u.failOverTo(u.newer)
@@ -89,6 +84,43 @@ func TestMajorUpgradeHasAWayBack(t *testing.T) {
 	e2e.AssertSameData(t, u.Stage)
 }
 
+func TestStoppedFallbackAcknowledgesInAChainOfThree(t *testing.T) {
+	const fallback = "db4"
+	newer := os.Getenv(newerMysqld)
+	u := newMajorUpgrade(t, stage.Options{Webs: 1, Chain: testenv.Options{Servers: []testenv.ServerSpec{
+		{Name: "db1", Zone: "a", Seat: testenv.Master, Mysqld: newer},
+		{Name: "db2", Zone: "b", Seat: testenv.Candidate, Source: "db1", Mysqld: newer},
+		{Name: fallback, Zone: "c", Seat: testenv.Dump, Source: "db1"},
+	}}})
+	u.atMaster("CREATE USER legacy@'%' IDENTIFIED WITH caching_sha2_password BY 'secret'")
+	u.endWayBack(fallback)
+	ready := func(p api.Product) bool {
+		return p.Protected && p.Open == nil && len(p.Ackers) == 1 && !slices.ContainsFunc(p.Readiness, func(r promote.Rehearsal) bool {
+			return r.Answer != topology.Yes && r.Obstacle != promote.ObstacleHoldDown
+		})
+	}
+
+	u.stage("the master is killed")
+	u.await("readiness", ready)
+	u.failOverTo(u.newer)
+
+	u.stage("the candidate freezes")
+	u.await("readiness", ready)
+	candidate := u.Chain.Server(e2e.ServerIn(t, u.Stage, topology.Candidate).Name)
+	require.NoError(t, candidate.Freeze())
+	u.await("the fallback as acker", func(p api.Product) bool { return slices.Contains(p.Ackers, fallback) })
+	u.atMaster("CREATE TABLE shop.acknowledged (id INT PRIMARY KEY)")
+	u.stage("the fallback has acknowledged")
+	require.NoError(t, candidate.Thaw())
+	u.await("readiness", ready)
+
+	u.stage("the fallback is upgraded, and executes the relay log that it has kept")
+	u.upgrade(fallback)
+	e2e.AwaitHealthy(t, u.Stage)
+	e2e.AssertNothingLost(t, u.Stage)
+	e2e.AssertSameData(t, u.Stage)
+}
+
 // majorUpgrade is a deployment on its way from the tests' MySQL to a newer one.
 type majorUpgrade struct {
 	*stage.Stage
@@ -97,16 +129,20 @@ type majorUpgrade struct {
 	began        time.Time
 }
 
-func newMajorUpgrade(t *testing.T, newer testenv.Install) *majorUpgrade {
+func newMajorUpgrade(t *testing.T, options stage.Options) *majorUpgrade {
+	path := os.Getenv(newerMysqld)
+	if path == "" {
+		t.Skip("needs a second MySQL: run make test-versions, or name a newer mysqld in FAILOVERD_NEWER_MYSQLD")
+	}
+	newer := e2e.Must(testenv.Inspect(t.Context(), path))
 	older := e2e.Must(testenv.FindServer(t.Context(), func(string) {}))
-	options := stage.Options{Rewind: true, Rate: e2e.LowRate}
+	options.Rate = e2e.LowRate
 	if !topology.ParseVersion(older.Version).NativePasswordByDefault() {
 		options.Chain.Config = []string{"loose_mysql_native_password=ON"}
 	}
 	u := &majorUpgrade{Stage: e2e.NewStage(t, options), t: t, older: older, newer: newer, began: time.Now()}
 	t.Logf("from MySQL %s to %s", older.Version, newer.Version)
 	e2e.AwaitWrites(t, u.Stage, 1)
-	e2e.StartDump(t, u.Stage)
 	return u
 }
 
@@ -167,6 +203,17 @@ func (u *majorUpgrade) changeLegacyAccount() {
 	u.atMaster("ALTER USER legacy@'%' IDENTIFIED WITH caching_sha2_password BY 'secret'")
 	e2e.AwaitHealthy(u.t, u.Stage)
 	u.run("backup", "now", "shop")
+}
+
+// endWayBack sends the master a statement that the older series does not know.
+func (u *majorUpgrade) endWayBack(fallback string) {
+	u.t.Helper()
+	if u.older.Version[:3] == "8.0" {
+		u.atMaster("GRANT TRANSACTION_GTID_TAG ON *.* TO legacy@'%'")
+	} else {
+		u.atMaster("CREATE TABLE shop.embeddings (id INT PRIMARY KEY, v VECTOR(3))")
+	}
+	e2e.AwaitAnswers(u.t, u.Stage, `way back ended at `+fallback+`.*[0-9a-f]{12}:\d+.*Upgrade MySQL there`, "status", "shop")
 }
 
 // failOverTo kills the master, and starts it again once a server with this MySQL has taken over.
