@@ -39,7 +39,11 @@ func FindSeries(ctx context.Context, series string, progress func(string)) (Inst
 	}
 	defer unlock()
 	mysqld := filepath.Join(root, "bin", "mysqld")
-	if in, err := Inspect(ctx, mysqld); err == nil {
+	if _, err := os.Lstat(mysqld); !errors.Is(err, os.ErrNotExist) { // servers may be running from it
+		in, err := Inspect(ctx, mysqld)
+		if err != nil {
+			return Install{}, fmt.Errorf("MySQL %s: %w; if it is broken, remove %s, and it is fetched again", series, err, root)
+		}
 		return in, nil
 	}
 	if _, err := exec.LookPath("micromamba"); err != nil {
