@@ -14,7 +14,9 @@ func (s Situation) withChannels(other Task) Task {
 		return other
 	}
 	var t Task
+	first := ""
 	for _, c := range s.Seen.ChannelsLeft() {
+		first += s.channelFirst(c)
 		next := s.taskForChannel(c)
 		if t.Needed {
 			t.Text += " " + next.Text
@@ -26,14 +28,31 @@ func (s Situation) withChannels(other Task) Task {
 	case !t.Needed:
 		return other
 	case other.Needed && !other.Chosen:
-		other.Text += " " + t.Text
+		other.Text = first + other.Text + " " + t.Text
 		return other
 	case other.Needed:
 		t.Text += " " + other.Text
 	case has:
 		t.Text += later
 	}
+	t.Text = first + t.Text
 	return t
+}
+
+// channelFirst is what a person must know of a channel at an old master before starting or rebuilding that server, with a space at its end.
+// MySQL starts every channel when it starts, even at a read-only server. failoverd starts only the default one.
+func (s Situation) channelFirst(c topology.OutsideChannel) string {
+	server, _ := s.Seen.Chain.Server(c.Server)
+	switch {
+	case server.Seat == topology.Master || s.Seen.ChannelLost(c):
+	case !s.Seen.Up(c.Server):
+		return fmt.Sprintf("Before %s starts, put skip_replica_start = ON into its my.cnf, until %s is removed there: else it applies "+
+			"transactions from outside and is quarantined. ", c.Server, c)
+	case server.Standing == topology.Quarantined:
+		return fmt.Sprintf("Before you rebuild %s, remove %s there, as said below: its rebuild then needs no --accept-data-loss for that. ",
+			c.Server, c)
+	}
+	return ""
 }
 
 func (s Situation) taskForChannel(c topology.OutsideChannel) Task {
@@ -41,6 +60,10 @@ func (s Situation) taskForChannel(c topology.OutsideChannel) Task {
 	if c.Server == master && !lost {
 		return Task{Needed: true, Command: c.Start(), Text: fmt.Sprintf(`Master %s has %s, and does not receive from it. There, run "%s", `+
 			`and look at SHOW REPLICA STATUS. If it is no longer needed: "%s".`, master, c, c.Start(), c.Remove())}
+	}
+	if c.Replaced {
+		return Task{Needed: true, Command: c.Remove(), Text: fmt.Sprintf(`%s still has %s. There, run "%s". If its host is lost, remove %[1]s `+
+			`from the inventory.`, c.Server, c, c.Remove())}
 	}
 	t := Task{Needed: true, Command: c.Setup + "; " + c.Start()}
 	t.Text = fmt.Sprintf(`Master %s does not replicate from outside as %s did: %s was left behind. To attach it, fill in the words in <> and `+

@@ -54,7 +54,7 @@ func leaveBehind(t *testing.T, c topology.Channel) *shop {
 }
 
 func TestChannelLeftBehindIsNamedUntilAPersonActs(t *testing.T) {
-	const attach, start = "To attach it", "does not receive from it"
+	const attach, start, remove = "To attach it", "does not receive from it", "a still has"
 	unnamed := topology.Channel{SourceAddr: feed.SourceAddr, Setup: "CHANGE …"}
 	for _, c := range []struct {
 		fact    string
@@ -78,9 +78,27 @@ func TestChannelLeftBehindIsNamedUntilAPersonActs(t *testing.T) {
 			s.do(journal.Command{Found: &journal.Found{Product: "shop", Epoch: s.chain().Epoch}})
 		}, attach},
 		{"the master has it, stopped", feed, func(s *shop) { s.seeChannel("b", feed, false) }, start},
-		{"the master receives from it", feed, func(s *shop) { s.seeChannel("b", feed, true) }, ""},
-		{"the master receives under another name", unnamed, func(s *shop) { s.seeChannel("b", feed, true) }, ""},
+		{"the master receives from it", feed, func(s *shop) { s.seeChannel("b", feed, true) }, remove},
+		{"it was attached, and the old master is quarantined", feed, func(s *shop) {
+			s.seeAllWell()
+			s.seeChannel("a", feed, true)
+			s.seeChannel("b", feed, true)
+			s.chain().Servers[3].Standing = topology.Quarantined
+		}, "Before you rebuild a, remove channel feed"},
+		{"it was attached, and removed at the old master", feed, func(s *shop) {
+			s.seeChannel("b", feed, true)
+			s.noteFindings()
+			s.seeAllWell()
+			s.seeChannel("b", feed, true)
+		}, ""},
+		{"it was attached, and a clone replaced the old one", feed, func(s *shop) {
+			s.seeAllWell()
+			s.seeChannel("b", feed, true)
+			s.facts("a").Clone = &topology.Clone{State: topology.CloneCompleted, Begun: "today"}
+		}, ""},
+		{"the master receives under another name", unnamed, func(s *shop) { s.seeChannel("b", feed, true) }, remove},
 		{"it was attached, and is stopped later", feed, func(s *shop) {
+			s.seeAllWell()
 			s.seeChannel("b", feed, true)
 			s.noteFindings()
 			s.seeChannel("b", feed, false)
@@ -89,7 +107,7 @@ func TestChannelLeftBehindIsNamedUntilAPersonActs(t *testing.T) {
 			s.seeChannel("b", feed, false)
 			s.noteFindings()
 			s.seeAllWell("a")
-		}, ""},
+		}, remove},
 		{"it was removed at the old master", feed, func(s *shop) { s.seeAllWell() }, ""},
 		{"the old master left the inventory", feed, func(s *shop) { s.chain().Servers = s.chain().Servers[:3] }, ""},
 	} {
@@ -105,4 +123,8 @@ func TestChannelLeftBehindIsNamedUntilAPersonActs(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOldMasterIsStartedWithoutItsChannel(t *testing.T) {
+	assert.Regexp(t, "^Before a starts, put skip_replica_start = ON", leaveBehind(t, feed).summary().Do.Text)
 }

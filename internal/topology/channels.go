@@ -30,6 +30,8 @@ type OutsideChannel struct {
 	Data   string `json:"data"`
 	// Pending says that it replaces a channel that was left behind, and has not received anything yet.
 	Pending bool `json:"pending,omitempty"`
+	// Replaced says that a later master has such a channel too. All that is left to do is to remove this one.
+	Replaced bool `json:"replaced,omitempty"`
 }
 
 // Start is the statement that starts the channel.
@@ -65,7 +67,7 @@ func (f Facts) dataID() string {
 	return f.UUID + " " + f.Clone.Begun
 }
 
-// ChannelsLeft are the outside channels of earlier masters that the master does not receive from, and that no person has removed.
+// ChannelsLeft are the outside channels of earlier masters that no person has removed, and their replacements that do not receive yet.
 func (p *Assessment) ChannelsLeft() []OutsideChannel {
 	return slices.DeleteFunc(p.channels(), func(c OutsideChannel) bool { return !p.left(c) })
 }
@@ -90,13 +92,16 @@ func (p *Assessment) channels() []OutsideChannel {
 			if now.Name == "" && !p.Chain.FedFromOutside(p.master, mf) {
 				continue
 			}
-			due := slices.ContainsFunc(known, func(c OutsideChannel) bool { return now.replaces(c.Channel) && p.left(c) })
-			out = append(out, OutsideChannel{now.Channel, p.master.Name, mf.dataID(), due && !now.Receives})
+			due := slices.ContainsFunc(known, func(c OutsideChannel) bool { return now.replaces(c.Channel) && p.left(c) && !c.Replaced })
+			out = append(out, OutsideChannel{Channel: now.Channel, Server: p.master.Name, Data: mf.dataID(), Pending: due && !now.Receives})
 		}
 	}
-	known = slices.DeleteFunc(known, func(c OutsideChannel) bool {
-		return slices.ContainsFunc(out, func(now OutsideChannel) bool { return now.replaces(c.Channel) })
-	})
+	for i, c := range known {
+		if slices.ContainsFunc(out, func(now OutsideChannel) bool { return now.replaces(c.Channel) }) {
+			known[i].Replaced, known[i].Pending = true, false
+		}
+	}
+	known = slices.DeleteFunc(known, func(c OutsideChannel) bool { return c.Replaced && (c.Server == p.master.Name || p.ChannelLost(c)) })
 	out = append(out, known...)
 	slices.SortStableFunc(out, func(a, b OutsideChannel) int { return strings.Compare(a.Name, b.Name) })
 	return out

@@ -150,7 +150,10 @@ func TestOutsideChannelIsAttachedByTheGivenStatements(t *testing.T) {
 	d.sql(source, "CREATE TABLE crm.private (id SERIAL)", "INSERT INTO crm.t VALUES ()")
 	d.awaitValue(next, "SELECT COUNT(*) FROM crm.t", "1")
 	assert.Equal(t, "0", d.value(next, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_NAME = 'private'"))
-	d.await("the task has ended", func(p api.Product) bool { return settled(p) && !strings.Contains(p.Summary.Do.Text, "CHANNEL") })
+	d.await("only the old channel is left to remove", func(p api.Product) bool {
+		return settled(p) && strings.Contains(p.Summary.Do.Text, "still has channel crm") &&
+			!strings.Contains(p.Summary.Do.Text, "START REPLICA")
+	})
 
 	d.sql(next, append(strings.Split(remove, "; "), "DROP DATABASE crm")...)
 	d.do(d.master.Renew)
