@@ -16,6 +16,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -155,6 +156,7 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	link.IOError, link.Drift = replicationError(receiverError, r.text()), g.replication.Drift(link.TLS, receiverError)
 	applierError := r.integer()
 	link.SQLError, link.Torn = replicationError(applierError, r.text()), slices.Contains(unreadable, applierError)
+	link.NoPlugin = applierError == pluginNotLoaded
 	f.HangingCommits, f.LoginsHeldBy, f.WritesHeldBy = int(r.integer()), r.text(), r.text()
 	delay, parked := unparked(time.Duration(r.integer()) * time.Second)
 	if link.Delay = topology.Duration(delay); parked {
@@ -223,7 +225,7 @@ func replicationError(number int64, message string) string {
 	if number == 0 {
 		return ""
 	}
-	return fmt.Sprintf("error %d: %s", number, message)
+	return fmt.Sprintf("error %d: %s", number, sqltext.ApplierErrorWithoutSecrets(message))
 }
 
 // nameValues reads what JSON_OBJECTAGG made; no rows give NULL.
@@ -233,3 +235,6 @@ func nameValues(text []byte, into any) error {
 	}
 	return jsonv2.Unmarshal(text, into, jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
 }
+
+// pluginNotLoaded is ER_PLUGIN_IS_NOT_LOADED.
+const pluginNotLoaded = 1524

@@ -260,6 +260,8 @@ type Link struct {
 	SQLError     string   `json:"sqlError,omitempty"`
 	// Torn says that the applier stopped because it cannot read the relay log.
 	Torn bool `json:"torn,omitempty"`
+	// NoPlugin says that the applier stopped at a statement that needs a plugin which is not loaded.
+	NoPlugin bool `json:"noPlugin,omitempty"`
 	// Delay is how long the applier holds each transaction back on purpose (SOURCE_DELAY).
 	Delay Duration `json:"delay,omitempty"`
 	// Behind is how much older the transaction that is being executed is than the newest

@@ -106,12 +106,9 @@ func (t *logged) add(e *replication.BinlogEvent) {
 	}
 }
 
-// secrets finds from where on a statement may hold a password or its hash.
-var secrets = regexp.MustCompile(`(?is)\b(IDENTIFIED(?:\s+WITH\s+\S+)?|SET\s+PASSWORD|OPTIONS)\s.*`)
-
 // shown is the beginning of a statement on one line, without passwords.
 func shown(statement string) string {
-	words := strings.Fields(strings.ToValidUTF8(secrets.ReplaceAllString(statement, "$1 …"), "?"))
+	words := strings.Fields(strings.ToValidUTF8(sqltext.WithoutSecrets(statement), "?"))
 	if line := []rune(strings.Join(words, " ")); len(line) > 300 {
 		return string(line[:300]) + "…"
 	}
@@ -127,7 +124,7 @@ func stoppedAt(t logged, number int, message string) *StoppedError {
 	message = aroundReason.ReplaceAllString(message, "")
 	tokens, _ := t.statement.Tokens()
 	statement := sqltext.Join(tokens)
-	if number == 1064 && secrets.MatchString(statement) { // a syntax error quotes the statement
+	if number == 1064 && sqltext.WithoutSecrets(statement) != statement { // a syntax error quotes the statement
 		message = "this version does not know a part of the statement"
 	}
 	return &StoppedError{GTID: t.gtid.String(), Statement: shown(statement), Tables: t.tables, Number: number, Message: message}

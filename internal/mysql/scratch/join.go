@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -87,7 +88,7 @@ const timeout = 5 * time.Second
 func judge(before, now look, waited time.Duration) (seen string, err error) {
 	switch {
 	case now.applierError != "":
-		return "", fmt.Errorf("the applier stopped: %s", now.applierError)
+		return "", fmt.Errorf("the applier stopped: %s", sqltext.ApplierErrorWithoutSecrets(now.applierError))
 	case now.receiver == "OFF" && now.receiverError != "":
 		return "", fmt.Errorf("the receiver stopped: %s", now.receiverError)
 	case now.receiver != "ON" || now.applier != "ON":

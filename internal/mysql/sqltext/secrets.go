@@ -1,0 +1,22 @@
+package sqltext
+
+import "regexp"
+
+var (
+	// secrets finds from where on a statement may hold a password or its hash.
+	secrets = regexp.MustCompile(`(?is)\b(IDENTIFIED(?:\s+WITH\s+\S+)?|SET\s+PASSWORD|OPTIONS)\s.*`)
+	// An applier's error ends with the statement. A syntax error quotes a part of it before.
+	failedQuery = regexp.MustCompile(`(?s)\bQuery: '.*`)
+	syntaxQuote = regexp.MustCompile(`(?s) near '.*' at line `)
+)
+
+// WithoutSecrets cuts a statement off where it may go on with a password or its hash.
+func WithoutSecrets(statement string) string { return secrets.ReplaceAllString(statement, "$1 …") }
+
+// ApplierErrorWithoutSecrets is WithoutSecrets for the statement that an applier's error message quotes.
+func ApplierErrorWithoutSecrets(message string) string {
+	if secrets.MatchString(message) {
+		message = syntaxQuote.ReplaceAllString(message, " at line ")
+	}
+	return failedQuery.ReplaceAllStringFunc(message, WithoutSecrets)
+}
