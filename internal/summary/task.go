@@ -29,7 +29,7 @@ func (s Situation) task(past, recent story) Task {
 	ready, backups := s.taskForReadiness(), s.taskForBackups()
 	switch {
 	case s.Seen.LockedOutAtMaster() != "":
-		return run("doctor "+s.Seen.Chain.Product, "%[2]s. Load the plugin, or alter or lock these accounts: %[1]s has the SQL.",
+		return run("doctor "+s.Seen.Chain.Product, "%[2]s. Load the plugin, give these accounts another one, or drop them: %[1]s has the SQL.",
 			s.Seen.LockedOutAtMaster())
 	case s.SilentWatchers != "":
 		return run("watchers", "%[2]s. Start or repair it, and check with %[1]s.", s.SilentWatchers)

@@ -57,6 +57,15 @@ func nextStep(p *topology.Assessment) string {
 		}
 		return fmt.Sprintf("end the maintenance of %s: %q", name, end.Command())
 	}
+	for _, s := range p.Chain.Servers { // it could not acknowledge in place of a server that is upgraded
+		switch facts, _ := p.Facts(s.Name); {
+		case !p.Up(s.Name) || s.Seat == topology.Master || facts == nil || facts.Link == nil || facts.Link.SQLError == "":
+		case p.IsFallback(s.Name):
+			return upgradeStep(p, s)
+		default:
+			return fmt.Sprintf("repair the applier of %s: see \"failoverd explain %s\"", s.Name, p.Chain.Product)
+		}
+	}
 	for _, seat := range []topology.Seat{topology.Dump, topology.Slave, topology.Candidate} {
 		for _, s := range p.Chain.Servers {
 			if s.Seat == seat && p.AwaitsUpgrade(s.Name) {
@@ -92,6 +101,8 @@ func (s Situation) taskForVersion(v topology.Verdict) Task {
 	case v.Rule == topology.RuleReplicaBroken && p.WayBackEnded(name) != "":
 		return run(status, "The way back has ended: %[2]s cannot apply what the master wrote. Upgrade MySQL there; it then goes on by itself. "+
 			"Check with %[1]s.", name)
+	case v.Rule == topology.RuleReplicaBroken && p.Older(p.Chain.Master(), name):
+		return s.taskForUpgradedReplica(name)
 	case rebuilds && p.NoDonorOfItsVersion(name) != "":
 		return run(status, "%[2]s. Then %[1]s says what is left to do.", p.NoDonorOfItsVersion(name))
 	case v.Rule == topology.RuleServerUnfit && p.Fails(name, topology.ReqLogins):
@@ -99,6 +110,28 @@ func (s Situation) taskForVersion(v topology.Verdict) Task {
 	case v.Rule == topology.RuleServerUnfit && p.IsFallback(name) && p.Untrusted(name) == nil:
 		return run(status, "Writes are not protected while %[2]s acknowledges them with its older MySQL. Upgrade it, go back to it, or bring "+
 			"a newer replica into rotation. %[1]s names the commands.", name)
+	}
+	return Task{}
+}
+
+// taskForUpgradedReplica is the task for a replica of a newer series than the master whose applier has stopped. It is not needed where
+// the task for any stopped applier will do.
+func (s Situation) taskForUpgradedReplica(name string) Task {
+	status := "status " + s.Seen.Chain.Product
+	facts, _ := s.Seen.Facts(name)
+	noPlugin := facts != nil && facts.Link != nil && facts.Link.NoPlugin
+	switch {
+	case noPlugin && topology.ParseVersion(facts.Version).HasNativePassword():
+		return run(status, "%[2]s lacks a plugin that the master uses. For mysql_native_password, put mysql_native_password = ON into its "+
+			"my.cnf and restart MySQL there. It then goes on by itself: check with %[1]s.", name)
+	case noPlugin:
+		return run(status, "%[2]s lacks a plugin that the master uses, and its MySQL has no mysql_native_password. At the master, drop such an "+
+			"account, and create it again with caching_sha2_password and its grants. Then skip each of its old statements at which %[2]s stops: "+
+			`there, run "SET GTID_NEXT = '<GTID of the error>'; BEGIN; COMMIT; SET GTID_NEXT = AUTOMATIC; START REPLICA". `+
+			"Check with %[1]s.", name)
+	case s.Seen.NoDonorOfItsVersion(name) != "":
+		return run(status, "Repair the cause of the applier's error at %[2]s: no server in rotation can be cloned into its newer MySQL. "+
+			"Check with %[1]s.", name)
 	}
 	return Task{}
 }

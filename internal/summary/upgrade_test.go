@@ -78,3 +78,25 @@ func TestDryRunWarnsOfAFallbackThatMustAcknowledge(t *testing.T) {
 		assert.Equal(t, unprotected, strings.Contains(warnings, "unprotected"), warnings)
 	}
 }
+
+func TestUpgradedReplicaThatStopsIsRepairedFirstAndNotDowngraded(t *testing.T) {
+	for _, c := range []struct {
+		old, upgraded string
+		noPlugin      bool
+		says          string
+	}{
+		{"8.0.33", "8.4.2", true, "put mysql_native_password = ON into its my.cnf"},
+		{"8.4.6", "9.7.4", true, "create it again with caching_sha2_password"},
+		{"8.0.33", "8.4.2", false, "Repair the cause of the applier's error at d"},
+	} {
+		s := upgrading(t, "")
+		for _, name := range []string{"a", "b", "c"} {
+			s.facts(name).Version = c.old
+		}
+		d := s.facts("d")
+		d.Version, d.Link.SQL, d.Link.SQLError, d.Link.NoPlugin = c.upgraded, topology.Off, "error", c.noPlugin
+		s.c.Resting = []string{"applier-stopped/d"}
+		assert.Contains(t, s.summary().Do.Text, c.says)
+		assert.Contains(t, s.versions(), "Next: repair the applier of d")
+	}
+}

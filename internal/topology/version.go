@@ -54,6 +54,9 @@ func (v Version) LogsCascades() bool { return v.AtLeast(9, 6, 0) }
 // ResetsBinaryLogs reports whether RESET MASTER is spelled RESET BINARY LOGS AND GTIDS.
 func (v Version) ResetsBinaryLogs() bool { return v.AtLeast(8, 2, 0) }
 
+// HasNativePassword reports whether mysql_native_password can be switched on.
+func (v Version) HasNativePassword() bool { return !v.AtLeast(9, 0, 0) }
+
 // NativePasswordByDefault reports whether mysql_native_password works without an option. 8.4 needs one, and 9.0 has no such plugin.
 func (v Version) NativePasswordByDefault() bool { return v.Known() && !v.AtLeast(8, 4, 0) }
 
