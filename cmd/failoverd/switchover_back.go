@@ -79,10 +79,18 @@ func (c *cli) switchoverAndBack(cmd *cobra.Command, product string, o order) err
 	}
 	t := table{}
 	t.head("WAY", "NO WRITES FOR")
-	t.row(plain(fmt.Sprintf("%s → %s", from, to)), cell{console.Took(stopped.Milliseconds()), console.Bold})
-	t.row(plain(fmt.Sprintf("%s → %s", to, from)), cell{console.Took(back.Milliseconds()), console.Bold})
+	t.row(plain(fmt.Sprintf("%s → %s", from, to)), outageCell(stopped))
+	t.row(plain(fmt.Sprintf("%s → %s", to, from)), outageCell(back))
 	c.printTable(t)
 	return nil
+}
+
+// outageCell shows a result of promote.Outage.
+func outageCell(outage time.Duration) cell {
+	if outage == 0 {
+		return plain("unknown")
+	}
+	return cell{console.Took(outage.Milliseconds()), console.Bold}
 }
 
 // switchTo makes the server the master, and returns for how long no server took writes.

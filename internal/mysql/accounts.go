@@ -19,9 +19,6 @@ const (
  ORDER BY plugin = 'caching_sha2_password', User, Host LIMIT 5000`
 
 	accountsAtSQL = `SELECT @@GLOBAL.gtid_executed`
-
-	// mostAccounts limits each list of topology.Logins: watchers send them to each other.
-	mostAccounts = 200
 )
 
 // readLogins notes which accounts can log in. Without the privilege that is unknown.
@@ -61,7 +58,7 @@ func loginsOf(ctx context.Context, cn *sql.Conn) (l topology.Logins, err error) 
 		return l, err
 	}
 	for _, list := range []*[]string{&l.Open, &l.Locked, &l.NoPlugin, &l.Native} {
-		*list = slices.Sorted(slices.Values((*list)[:min(len(*list), mostAccounts)]))
+		*list = slices.Sorted(slices.Values((*list)[:min(len(*list), topology.MostAccounts)]))
 	}
 	var executed string
 	if err := cn.QueryRowContext(ctx, accountsAtSQL).Scan(&executed); err != nil {

@@ -1,6 +1,7 @@
 package promote
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -74,4 +75,17 @@ func TestLastNewerAckerMayLeaveForAFallback(t *testing.T) {
 	plan, err := ForStop(withFallbacks(t, "healthy/all-well", "c", "d"), "b", "ann")
 	require.NoError(t, err)
 	assert.True(t, plan.arms("d"))
+}
+
+func TestWayBackWarnsThatWritesWaitForTheOldMaster(t *testing.T) {
+	c := withFallbacks(t, "healthy/all-well", "c")
+	c.Chain.Servers = c.Chain.Servers[:3] // without the dump slave
+	plan, err := ForSwitchover(c, "c", "ann", "")
+	require.NoError(t, err)
+	assert.Contains(t, strings.Join(Warnings(c, *plan), "\n"), "they wait until a replicates from c")
+
+	c = withFallbacks(t, "healthy/all-well")
+	plan, err = ForSwitchover(c, "", "ann", "")
+	require.NoError(t, err)
+	assert.Empty(t, Warnings(c, *plan))
 }

@@ -7,21 +7,39 @@ import (
 )
 
 // Outage is about how long no client could write: from the first commit that hung, or the master's last answer, until a promotion
-// had opened its target. It is 0 when the steps do not show it, as when no server was opened.
+// had opened its target and attached an acker to it. It is 0 when the steps do not show it, as when either did not happen.
 func Outage(kind Kind, phases []Note, seen []Witness) time.Duration {
 	sum := StoppedBefore(seen)
 	began := kind == Failover || sum > 0
+	open, unacked := false, false
 	for _, note := range phases {
-		goal, _, _ := strings.Cut(note.Step, " ")
-		began = began || Goal(goal) == Closed
+		word, _, _ := strings.Cut(note.Step, " ")
+		goal := Goal(word)
+		began = began || goal == Closed
 		if began {
 			sum += time.Duration(note.Ms) * time.Millisecond
 		}
-		if Goal(goal) == Writable && began {
+		switch {
+		case goal == Armed:
+			unacked = note.Failed
+		case goal == Writable && began:
+			open, unacked = true, unacked || note.Unacked
+		case goal == Following && open:
+			unacked = note.Failed
+		case goal == Awake: // it writes, so a plan attaches its acker before
+			return 0
+		}
+		if open && !unacked {
 			return sum
 		}
 	}
 	return 0
+}
+
+// opensUnacked says that the plan opens a master whose commits need an acker, and arms none before.
+func (p Plan) opensUnacked() bool {
+	return p.Kind.Promotes() && p.After != nil && p.After.AcksAtMaster() > 0 &&
+		!slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Goal == Armed })
 }
 
 // StoppedBefore is how long writes had stopped when a plan was made, as a majority of its witnesses has it. A single watcher may

@@ -244,6 +244,8 @@ type Note struct {
 	// Cut is what a writable step found executed at the next master before it was opened,
 	// or, when that was cut short and done again, with what it took since.
 	Cut topology.GTIDSet `json:"cut,omitzero"`
+	// Unacked marks a writable step that opened the next master before any acker was attached to it: its commits wait.
+	Unacked bool `json:"unacked,omitempty"`
 	// Errant is what a saved or harmless step found; Clone the latest clone that the server had
 	// received then, "none" for none.
 	Errant topology.GTIDSet `json:"errant,omitzero"`

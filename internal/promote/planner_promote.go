@@ -157,7 +157,7 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 // the chain.
 func stranded(p *topology.Assessment, target string) string {
 	text := ""
-	for _, sentence := range []string{p.Stranded(target), p.GoesBack(target), p.LockedOutBy(target)} {
+	for _, sentence := range []string{p.Stranded(target), p.GoesBack(target), p.LockedOutBy(target), p.MissingAccounts(target)} {
 		if sentence != "" {
 			text += ". " + sentence
 		}
@@ -173,6 +173,14 @@ func Warnings(c topology.Case, plan Plan) (out []string) {
 	p := c.Digest()
 	if text := strings.TrimPrefix(stranded(p, plan.Target), ". "); text != "" {
 		out = append(out, text)
+	}
+	switch {
+	case !plan.opensUnacked():
+	case plan.Kind == Switchover:
+		out = append(out, fmt.Sprintf("writes stop for longer than in other switchovers: they wait until %s replicates from %s, for no "+
+			"other server can acknowledge them before", plan.From, plan.Target))
+	default:
+		out = append(out, fmt.Sprintf("writes at %s wait until a server can acknowledge them", plan.Target))
 	}
 	then := p.As(*plan.After)
 	newer := slices.ContainsFunc(plan.After.Servers, func(s topology.Server) bool {

@@ -159,7 +159,7 @@ func openServer(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	if s.plan.Kind.Promotes() && s.step.Server == s.plan.Target {
-		s.note.Cut = facts.Executed
+		s.note.Cut, s.note.Unacked = facts.Executed, s.plan.opensUnacked()
 	}
 	open := !facts.SuperReadOnly && !facts.ReadOnly
 	if !open && s.plan.Rule == moved {
@@ -251,7 +251,7 @@ func published(ctx context.Context, s stepContext) (string, error) {
 const firstWrites = 200 * time.Millisecond
 
 func detached(ctx context.Context, s stepContext) (string, error) {
-	if s.plan.Kind.Promotes() {
+	if s.plan.Kind.Promotes() && !s.plan.opensUnacked() { // else the first writes wait for a later step
 		if err := s.Pause(ctx, firstWrites); err != nil {
 			return "", err
 		}

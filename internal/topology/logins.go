@@ -4,7 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 )
+
+// MostAccounts limits each list of Logins: watchers send them to each other.
+const MostAccounts = 200
 
 // Logins are a server's accounts as user@host, without MySQL's own. Each list is sorted, and may lack some at a server with very many.
 type Logins struct {
@@ -42,6 +46,57 @@ func (l *Logins) open(accounts []string) (out []string) {
 	return out
 }
 
+// concurrent says that both readings held at one point of the history. Servers are read seconds apart, so a statement that changes
+// an account may be in one reading only.
+func (l *Logins) concurrent(other *Logins) bool {
+	return l.Until.Contains(other.Since) && other.Until.Contains(l.Since)
+}
+
+// missingAccounts are those that can log in at the master and do not exist at the named server, as far as that is known. They bar
+// nothing: a site may keep accounts for one host, or not replicate them.
+func (f *Fitness) missingAccounts(name string) []string {
+	e, master := f.of(name), f.master.logins
+	if e == nil || master == nil || e.lasting.logins == nil || !e.lasting.logins.concurrent(master) {
+		return nil
+	}
+	here := e.lasting.logins
+	if max(len(here.Open), len(here.Locked), len(here.NoPlugin)) >= MostAccounts {
+		return nil
+	}
+	all := slices.Concat(here.Open, here.Locked, here.NoPlugin)
+	return slices.DeleteFunc(slices.Clone(master.Open), func(account string) bool { return slices.Contains(all, account) })
+}
+
+// MissingAccounts says which of the master's accounts do not exist at target. It is empty for none.
+func (f *Fitness) MissingAccounts(target string) string {
+	return f.missingText(target, f.missingAccounts(target))
+}
+
+func (f *Fitness) missingText(name string, accounts []string) string {
+	if len(accounts) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s lacks accounts of master %s, which cannot log in after its promotion: %s", name, f.chain.Master(), someOf(accounts))
+}
+
+// accountWarnings name the missing accounts of each server that may be promoted. Only a promotion names those that log in from the
+// master's own host: packages and monitoring create them there.
+func (f *Fitness) accountWarnings() (out []Warning) {
+	for _, s := range f.chain.Servers {
+		if s.Seat == Dump || s.Promote == PromoteNever || s.Delay > 0 {
+			continue
+		}
+		if text := f.missingText(s.Name, slices.DeleteFunc(f.missingAccounts(s.Name), hostLocal)); text != "" {
+			out = append(out, Warning{"missing-accounts", s.Name, text})
+		}
+	}
+	return out
+}
+
+func hostLocal(account string) bool {
+	return slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, account[strings.LastIndex(account, "@")+1:])
+}
+
 // lockedOut names the master's accounts that cannot log in at the server. What is not known bars nothing.
 func (s subject) lockedOut() string {
 	here, master := s.lasting.logins, s.fitness.master.logins
@@ -51,8 +106,7 @@ func (s subject) lockedOut() string {
 	if accounts := master.open(here.NoPlugin); len(accounts) > 0 {
 		return "the authentication plugin of " + someOf(accounts) + " is not active"
 	}
-	// The servers are read seconds apart, so an ALTER USER may be in one reading only.
-	if accounts := master.open(here.Locked); len(accounts) > 0 && here.Until.Contains(master.Since) && master.Until.Contains(here.Since) {
+	if accounts := master.open(here.Locked); len(accounts) > 0 && here.concurrent(master) {
 		return "ACCOUNT LOCK for " + someOf(accounts) + ", unlike at the master"
 	}
 	return ""

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -37,4 +38,18 @@ func TestAccountsWithoutPluginAtTheMasterAreWarnedOf(t *testing.T) {
 	if assert.Len(t, p.Warnings(), 1) {
 		assert.Contains(t, p.Warnings()[0].Text, "app@% cannot log in at master a")
 	}
+}
+
+func TestAccountThatOnlyTheMasterHasIsWarnedOfAndBarsNothing(t *testing.T) {
+	master := Logins{Open: []string{"app@%", "billing@%", "monitor@localhost"}}
+	p := changed(t, withLogins("a", master), withLogins("b", Logins{Open: app}))
+	assert.Nil(t, p.Barred("b", AsMaster|AsReader))
+	assert.Contains(t, p.MissingAccounts("b"), ": billing@%, monitor@localhost")
+	assert.Equal(t, []Warning{{"missing-accounts", "b", "b lacks accounts of master a, which cannot log in after its promotion: billing@%"}},
+		p.Warnings())
+
+	cut := Logins{Open: slices.Repeat(app, MostAccounts)}
+	assert.Empty(t, changed(t, withLogins("a", master), withLogins("b", cut)).Warnings(), "the replica's list is cut short")
+	master.Since = GTIDSpan(p.Chain.Servers[0].UUID, 1, 10)
+	assert.Empty(t, changed(t, withLogins("a", master), withLogins("b", Logins{Open: app})).Warnings(), "it was read before CREATE USER")
 }

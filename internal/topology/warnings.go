@@ -24,6 +24,7 @@ func (f *Fitness) Warnings() []Warning {
 	if text := f.LockedOutAtMaster(); text != "" {
 		out = append(out, Warning{ReqLogins, master.Name, text})
 	}
+	out = append(out, f.accountWarnings()...)
 	var near []string
 	for _, s := range f.chain.Servers {
 		if s.Name != master.Name && s.Zone != "" && s.Zone == master.Zone && f.chain.IsAcker(s.Name) {

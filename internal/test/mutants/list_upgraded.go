@@ -27,7 +27,7 @@ var upgraded = []Mutant{
 		Kill: []string{"./internal/topology", "-run", "TestEveryChoiceAsksTheTable"}},
 	{Name: "account-lock-bars-the-heir", Breaks: "An ALTER USER between the readings of two servers holds up no failover.",
 		Edits: []Edit{{"internal/topology/logins.go",
-			" && here.Until.Contains(master.Since) && master.Until.Contains(here.Since) {",
+			" && here.concurrent(master) {",
 			" {"}},
 		Kill: []string{"./internal/topology", "-run", "TestAccountLock"}},
 	{Name: "way-back-moves-the-acker", Breaks: "On the way back, the old master's acker does not depend on the fallback's applier.",
