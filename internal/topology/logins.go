@@ -79,20 +79,6 @@ func (f *Fitness) missingText(name string, accounts []string) string {
 	return fmt.Sprintf("%s lacks accounts of master %s, which cannot log in after its promotion: %s", name, f.chain.Master(), someOf(accounts))
 }
 
-// accountWarnings name the missing accounts of each server that may be promoted. Only a promotion names those that log in from the
-// master's own host: packages and monitoring create them there.
-func (f *Fitness) accountWarnings() (out []Warning) {
-	for _, s := range f.chain.Servers {
-		if s.Seat == Dump || s.Promote == PromoteNever || s.Delay > 0 {
-			continue
-		}
-		if text := f.missingText(s.Name, slices.DeleteFunc(f.missingAccounts(s.Name), hostLocal)); text != "" {
-			out = append(out, Warning{"missing-accounts", s.Name, text})
-		}
-	}
-	return out
-}
-
 func hostLocal(account string) bool {
 	return slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, account[strings.LastIndex(account, "@")+1:])
 }

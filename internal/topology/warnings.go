@@ -1,6 +1,9 @@
 package topology
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Warning is something about a chain's shape that a person should know, and may have chosen. It changes no verdict.
 type Warning struct {
@@ -34,6 +37,20 @@ func (f *Fitness) Warnings() []Warning {
 	if need := f.chain.AcksAtMaster(); need > 0 && len(near) >= need {
 		out = append(out, Warning{"acker-zone", near[0], fmt.Sprintf("%s can acknowledge within zone %s of master %s: "+
 			"the loss of that zone can lose acknowledged writes", join(near), master.Zone, master.Name)})
+	}
+	return out
+}
+
+// accountWarnings name the missing accounts of each server that may be promoted. Only a promotion names those that log in from the
+// master's own host: packages and monitoring create them there.
+func (f *Fitness) accountWarnings() (out []Warning) {
+	for _, s := range f.chain.Servers {
+		if s.Seat == Dump || s.Promote == PromoteNever || s.Delay > 0 {
+			continue
+		}
+		if text := f.missingText(s.Name, slices.DeleteFunc(f.missingAccounts(s.Name), hostLocal)); text != "" {
+			out = append(out, Warning{"missing-accounts", s.Name, text})
+		}
 	}
 	return out
 }
