@@ -102,8 +102,8 @@ func findUsual(ctx context.Context, progress func(string)) (Install, error) {
 		return Install{}, err
 	}
 	defer unlock()
-	if in, err := Inspect(ctx, private); err == nil {
-		return in, nil
+	if in, err := Inspect(ctx, private); err == nil || ctx.Err() != nil { // Ctrl-C must not replace what other servers run from
+		return in, err
 	}
 	if err := unpackMySQL(ctx, root, progress); err != nil {
 		return Install{}, fmt.Errorf("no MySQL server to run: %w; install MySQL 8.0.26 or later (its server, "+
