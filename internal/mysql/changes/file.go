@@ -52,7 +52,7 @@ func (w *FileWriter) Event(e binlog.Event) error {
 	if err != nil {
 		return err
 	}
-	return w.write(raw, replication.BinlogChecksum(w.written[len(w.written)-checksumBytes-1]) == replication.BINLOG_CHECKSUM_ALG_CRC32)
+	return w.write(raw, hasChecksums(w.written))
 }
 
 // sameFormat compares two format descriptions without their headers and checksums, which differ from file to file.

@@ -1,7 +1,6 @@
 package changes
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -202,24 +201,26 @@ func (s *source) feed(ctx context.Context, stream *stream, has topology.GTIDSet)
 		s.sent.Add(int64(len(raw)))
 		return stream.send(raw)
 	}
-	if err := add(event.ArtificialRotate(sourceID, sourceFile)); err != nil {
+	if err := add(event.ArtificialRotate(sourceID, sourceFile, false)); err != nil {
 		return nil // the source is closed
 	}
 	skip, omitting := false, omitter{omit: s.history.Omit}
-	var format, told []byte
+	var files fileChanges
 	var payloads event.Payloads
 	err := s.history.Play(ctx, has, func(e binlog.Event) error {
 		if e.Format { // a replica takes one within a transaction for a source that crashed
-			format = continued(e.Raw)
-			return nil
+			return files.describe(e.Raw)
 		}
 		if e.Begins {
 			skip = has.Contains(e.GTID)
-			if !bytes.Equal(format, told) {
-				if err := add(format); err != nil {
+			first, err := files.before(e.Raw)
+			if err != nil {
+				return err
+			}
+			for _, raw := range first {
+				if err := add(raw); err != nil {
 					return errClosed
 				}
-				told = format
 			}
 		}
 		if skip {
@@ -238,19 +239,4 @@ func (s *source) feed(ctx context.Context, stream *stream, has topology.GTIDSet)
 		return nil
 	}
 	return err
-}
-
-// continued is a format description that says that its server has not just
-// started: without a time of creation, which follows the versions of format and server.
-func continued(format []byte) []byte {
-	format = append([]byte(nil), format...)
-	const created = replication.EventHeaderSize + 2 + 50
-	if len(format) >= created+4 {
-		copy(format[created:], []byte{0, 0, 0, 0})
-	}
-	// The event ends with the algorithm of its checksum, and that checksum.
-	if end := len(format) - replication.BinlogChecksumLength; end > created+4 && format[end-1] == byte(replication.BINLOG_CHECKSUM_ALG_CRC32) {
-		event.SetChecksum(format)
-	}
-	return format
 }

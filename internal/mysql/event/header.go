@@ -40,14 +40,19 @@ func SetChecksum(raw []byte) {
 	binary.LittleEndian.PutUint32(raw[end:], crc32.ChecksumIEEE(raw[:end]))
 }
 
-// ArtificialRotate is the first event that a source sends: the name of its log file. Its header has no time and no position
+// ArtificialRotate is what a source sends before each log file: its name. The header has no time and no position
 // (MySQL source documentation, "Rotate_event").
-func ArtificialRotate(serverID uint32, file string) []byte {
+func ArtificialRotate(serverID uint32, file string, checksum bool) []byte {
 	raw := binary.LittleEndian.AppendUint64(make([]byte, replication.EventHeaderSize), uint64(len(replication.BinLogFileHeader)))
-	raw = append(raw, file...)
+	if raw = append(raw, file...); checksum {
+		raw = append(raw, make([]byte, crc32.Size)...)
+	}
 	raw[typeAt] = byte(replication.ROTATE_EVENT)
 	binary.LittleEndian.PutUint32(raw[serverAt:], serverID)
 	binary.LittleEndian.PutUint32(raw[sizeAt:], uint32(len(raw)))
 	binary.LittleEndian.PutUint16(raw[FlagsAt:], replication.LOG_EVENT_ARTIFICIAL_F)
+	if checksum {
+		SetChecksum(raw)
+	}
 	return raw
 }

@@ -77,12 +77,7 @@ func (s *Transactions) Next(raw []byte) (Step, error) {
 
 // GTIDOf is the transaction that an event begins. first is nil for an event that begins none.
 func GTIDOf(e *replication.BinlogEvent) (gtid topology.GTIDSet, first *replication.GTIDEvent, err error) {
-	switch event := e.Event.(type) {
-	case *replication.GTIDEvent:
-		first = event
-	case *replication.GtidTaggedLogEvent:
-		first = &event.GTIDEvent
-	default:
+	if first = gtidEvent(e); first == nil {
 		return gtid, nil, nil
 	}
 	next, err := first.GTIDNext()
@@ -91,6 +86,24 @@ func GTIDOf(e *replication.BinlogEvent) (gtid topology.GTIDSet, first *replicati
 	}
 	gtid, err = topology.ParseGTIDSet(next.String())
 	return gtid, first, err
+}
+
+// Sequence is the number in its file of the transaction that an event begins, and 0 for an event that begins none.
+func Sequence(e *replication.BinlogEvent) int64 {
+	if first := gtidEvent(e); first != nil {
+		return first.SequenceNumber
+	}
+	return 0
+}
+
+func gtidEvent(e *replication.BinlogEvent) *replication.GTIDEvent {
+	switch event := e.Event.(type) {
+	case *replication.GTIDEvent:
+		return event
+	case *replication.GtidTaggedLogEvent:
+		return &event.GTIDEvent
+	}
+	return nil
 }
 
 func (s *Transactions) begin(first *replication.BinlogEvent) (Step, error) {

@@ -1,0 +1,63 @@
+package changes
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/failoverd/failoverd/internal/mysql/event"
+)
+
+// fileChanges tells a replica where a history goes on in another file of the binary log, which the store does not record. Each file
+// numbers its transactions from 1, and a parallel applier stops with error 1755 if the numbers go back without a rotate event.
+type fileChanges struct {
+	parser       *replication.BinlogParser
+	format, told []byte // the latest format description, and the latest that was sent
+	sequence     int64  // of the latest transaction
+}
+
+// describe takes a format description.
+func (f *fileChanges) describe(format []byte) error {
+	f.parser, f.format = replication.NewBinlogParser(), continued(format)
+	if _, err := f.parser.Parse(f.format); err != nil {
+		return fmt.Errorf("binary log: %w", err)
+	}
+	return nil
+}
+
+// before returns the events to send before the transaction that has this first event.
+func (f *fileChanges) before(first []byte) (events [][]byte, err error) {
+	e, err := f.parser.Parse(first)
+	if err != nil {
+		return nil, fmt.Errorf("binary log: %w", err)
+	}
+	last, told := f.sequence, f.told
+	f.sequence, f.told = event.Sequence(e), f.format
+	switch {
+	case told == nil:
+		return [][]byte{f.format}, nil
+	case f.sequence > last && bytes.Equal(f.format, told): // files of one second have the same description
+		return nil, nil
+	}
+	return [][]byte{event.ArtificialRotate(sourceID, sourceFile, hasChecksums(told)), f.format}, nil
+}
+
+// hasChecksums says whether the events after a format description have checksums. It ends with their algorithm, and a checksum.
+func hasChecksums(format []byte) bool {
+	return replication.BinlogChecksum(format[len(format)-checksumBytes-1]) == replication.BINLOG_CHECKSUM_ALG_CRC32
+}
+
+// continued is a format description that says that its server has not just
+// started: without a time of creation, which follows the versions of format and server.
+func continued(format []byte) []byte {
+	format = append([]byte(nil), format...)
+	const created = replication.EventHeaderSize + 2 + 50
+	if len(format) >= created+4 {
+		copy(format[created:], []byte{0, 0, 0, 0})
+	}
+	if len(format) > created+4+checksumBytes && hasChecksums(format) {
+		event.SetChecksum(format)
+	}
+	return format
+}
