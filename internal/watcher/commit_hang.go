@@ -9,6 +9,17 @@ import (
 // hangingAfter is how long a session has been in its commit when Facts.HangingCommits counts it.
 const hangingAfter = 5 * time.Second
 
+// withoutPassingCommits counts no hanging commit at a server that has committed since the probe before. MySQL shows only how old a
+// session's statement is, and for an applier how old its transaction is, so a probe can meet an old one in a commit that takes no time.
+func withoutPassingCommits(was, is *topology.Facts) *topology.Facts {
+	if was == nil || is.HangingCommits == 0 || was.Executed.Equal(is.Executed) {
+		return is
+	}
+	moved := *is // facts may be shared
+	moved.HangingCommits = 0
+	return &moved
+}
+
 // commitHang finds the first commit that hung at a master from its status probes alone, so it needs no write probe.
 type commitHang struct {
 	since time.Time // zero while no commit hangs

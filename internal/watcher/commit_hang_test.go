@@ -37,3 +37,16 @@ func TestHangIsCountedFromItsFirstCommitWithoutAWriteProbe(t *testing.T) {
 		assert.Equal(t, c.want, o.Sighting("a", start.Add(100*time.Second)).Uncommitted.Std(), fact)
 	}
 }
+
+func TestOldSessionInItsCommitDoesNotHangWhileOthersCommit(t *testing.T) {
+	var o Observation
+	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
+	hanging := func(executed string, old int) int {
+		at = at.Add(time.Second)
+		o.Looked(&topology.Facts{Executed: topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:" + executed), HangingCommits: old}, at)
+		return o.Sighting("a", at).Facts.HangingCommits
+	}
+	hanging("1", 0)
+	assert.Zero(t, hanging("1-2", 1))
+	assert.Equal(t, 1, hanging("1-2", 1))
+}

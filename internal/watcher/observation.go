@@ -74,6 +74,7 @@ func (o *Observation) SparePing() bool {
 
 // Looked takes the facts of a look that began at the given time.
 func (o *Observation) Looked(facts *topology.Facts, began time.Time) {
+	facts = withoutPassingCommits(o.facts, facts)
 	o.hang.looked(o.facts, facts, o.factsAt, began)
 	switch {
 	case facts.Source.Waiting == 0:
