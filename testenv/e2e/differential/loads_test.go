@@ -54,8 +54,9 @@ func (h *history) changeRuns() {
 	h.changeFew()
 }
 
-// changeFew changes rows that earlier deltas hold, and others.
+// changeFew changes rows that earlier deltas hold, and others, in a new file of the binary log.
 func (h *history) changeFew() {
+	h.must("FLUSH BINARY LOGS")
 	some := fmt.Sprintf(" WHERE n %% 401 = %d", h.IntN(400))
 	h.must("UPDATE sized.ledger SET v = "+h.filler(90)+some, "DELETE FROM sized.ledger"+some+" + 1",
 		"UPDATE sized.sessions SET id = LOWER(id), n = n + 1"+some, "UPDATE sized.counters SET v = v + 1"+some,
