@@ -156,7 +156,7 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	link.IOError, link.Drift = replicationError(receiverError, r.text()), g.replication.Drift(link.TLS, receiverError)
 	applierError := r.integer()
 	link.SQLError, link.Torn = replicationError(applierError, r.text()), slices.Contains(unreadable, applierError)
-	link.NoPlugin = applierError == pluginNotLoaded
+	link.NoPlugin = applierError == conn.CodePluginNotLoaded
 	f.HangingCommits, f.LoginsHeldBy, f.WritesHeldBy = int(r.integer()), r.text(), r.text()
 	delay, parked := unparked(time.Duration(r.integer()) * time.Second)
 	if link.Delay = topology.Duration(delay); parked {
@@ -235,6 +235,3 @@ func nameValues(text []byte, into any) error {
 	}
 	return jsonv2.Unmarshal(text, into, jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
 }
-
-// pluginNotLoaded is ER_PLUGIN_IS_NOT_LOADED.
-const pluginNotLoaded = 1524

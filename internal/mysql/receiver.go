@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -53,8 +54,12 @@ func tlsArguments(t topology.LinkTLS) []any { return []any{t.On, t.Verify, t.CA,
 
 // refusedLogin says that the receiver's last error is one that the configured account may cure.
 func (r Replication) refusedLogin(errorNumber int64) bool {
-	return r.Account.User != "" && errorNumber == conn.CodeAccessDenied
+	return r.Account.User != "" && slices.Contains(loginErrors, errorNumber)
 }
+
+// loginErrors are what a link meets whose account has changed. One that now has caching_sha2_password needs TLS or the source's key.
+var loginErrors = []int64{conn.CodeAccessDenied, conn.CodeAccountLocked, conn.CodePluginNotLoaded, conn.CodeClientNoPlugin,
+	conn.CodeClientPlugin}
 
 // Drift is Link.Drift.
 func (r Replication) Drift(tls topology.LinkTLS, errorNumber int64) string {

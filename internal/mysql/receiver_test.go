@@ -16,6 +16,21 @@ import (
 
 func receiving(f topology.Facts) bool { return f.Link.IO == topology.On && f.Link.SQL == topology.On }
 
+func TestLinkWithoutTheSourcesKeyGetsTheConfiguredLogin(t *testing.T) {
+	w := world(t)
+	a, b := w.A.(*realNode), w.B.(*realNode)
+	mysqltest.AsRoot(t, b.mysqld, StopReceiverSQL, "CHANGE REPLICATION SOURCE TO GET_SOURCE_PUBLIC_KEY = 0, SOURCE_SSL = 0")
+	mysqltest.AsRoot(t, a.mysqld, "FLUSH LOCAL PRIVILEGES") // as after ALTER USER, no login is cached
+	mysqltest.AsRoot(t, b.mysqld, StartReceiverSQL)
+	facts := mysqltest.AwaitFacts(t, b.server, "the login fails", func(f topology.Facts) bool { return f.Link.IOError != "" })
+	require.Contains(t, facts.Link.IOError, "error 2061")
+	require.NotEmpty(t, facts.Link.Drift)
+
+	mysqltest.AsRoot(t, b.mysqld, StopReceiverSQL)
+	require.NoError(t, b.server.StartReceiver(t.Context()))
+	assert.Empty(t, mysqltest.AwaitFacts(t, b.server, "it logs in", receiving).Link.Drift)
+}
+
 func TestARefusedPasswordIsReplacedAndTheRelayLogStays(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	b := w.B.(*realNode)

@@ -37,9 +37,13 @@ const (
 	CodeReadOnly             = 1290
 	CodeXAFailed             = 1401
 	CodeAccessDenied         = 1045
+	CodePluginNotLoaded      = 1524
 	CodeMustChangePassword   = 1820
 	CodePasswordExpired      = 1862
 	CodeClientTLS            = 2026
+	CodeClientNoPlugin       = 2059
+	CodeClientPlugin         = 2061
+	CodeAccountLocked        = 3118
 	CodeSecureTransport      = 3159
 	CodeTooManyClones        = 3634
 	CodeNotSupervised        = 3707
@@ -143,10 +147,10 @@ func contactOfNumber(number uint16) topology.Contact {
 	case 1044, 1045, // access denied to a database, to a user
 		1129, 1130, // host blocked after too many broken handshakes, host not allowed
 		1142, 1143, 1227, // a privilege is missing
-		1251, 1524, // the account's authentication plugin is not spoken or not loaded
+		1251, CodePluginNotLoaded, // the account's authentication plugin is not spoken or not loaded
 		1698,       // access denied without password
 		1820, 1862, // the password must be changed, has expired
-		3118, // account locked
+		CodeAccountLocked,
 		3159, // only encrypted connections
 		3955: // account blocked for a while
 		return topology.Denied
