@@ -89,7 +89,7 @@ func (c *cli) grants(g granting) error {
 		a.Password = "<password of " + a.User + ">"
 	}
 	accounts := g.users.Accounts()
-	_, err := fmt.Fprintf(c.out, "%s;\n-- MySQL 8.0 and 8.1, only while no replica is of a later series: %s;\n"+
+	_, err := fmt.Fprintf(c.out, "%s;\n-- MySQL 8.0 and 8.1, only while no replica is delayed or of a later series: %s;\n"+
 		"-- MySQL 8.2 and later, only while no replica is of an earlier series: %s;\n", strings.Join(g.statements(conn.CommonGrants), ";\n"),
 		strings.Join(conn.GrantsBefore82(accounts), "; "), strings.Join(conn.GrantsSince82(accounts), "; "))
 	return err

@@ -29,6 +29,9 @@ type lackingGrants struct {
 // adviseGrants gives each finding about missing privileges its SQL. That depends on the versions of all servers.
 func adviseGrants(all []Examination) {
 	everywhere := func(privilege string) bool {
+		if _, until := topology.PrivilegeSeries(privilege); until != (topology.Series{}) {
+			return false // a delayed replica may be upgraded before it gets to the statement, and a restore may go into a later series
+		}
 		return !slices.ContainsFunc(all, func(x Examination) bool {
 			if x.Server.Seat == "" { // examined alone: its replicas may run any version
 				return !topology.Version{}.HasPrivilege(privilege)

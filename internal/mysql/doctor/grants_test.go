@@ -20,6 +20,7 @@ func TestAdvisedGrantStopsNoReplica(t *testing.T) {
 		"every series":      {"RELOAD", "8.4.6", "8.0.41", false, "GRANT RELOAD ON *.* TO 'c'@'%'"},
 		"an older replica":  {"TRANSACTION_GTID_TAG", "8.4.6", "8.0.41", false, "SET sql_log_bin = 0; " + tag + "; SET sql_log_bin = 1"},
 		"a newer replica":   {"SET_USER_ID", "8.0.41", "8.4.6", false, "SET sql_log_bin = 0; " + old + "; SET sql_log_bin = 1"},
+		"a later upgrade":   {"SET_USER_ID", "8.0.41", "8.0.41", false, "SET sql_log_bin = 0; " + old + "; SET sql_log_bin = 1"},
 		"an unseen replica": {"TRANSACTION_GTID_TAG", "8.4.6", "", false, "SET sql_log_bin = 0; " + tag + "; SET sql_log_bin = 1"},
 		"at a replica": {"TRANSACTION_GTID_TAG", "8.4.6", "8.0.41", true,
 			"SET sql_log_bin = 0; SET GLOBAL super_read_only = OFF; " + tag + "; SET GLOBAL super_read_only = ON; SET sql_log_bin = 1"},
