@@ -43,6 +43,7 @@ func (s Situation) taskForObstacle(r promote.Rehearsal) Task {
 	case "":
 		return Task{}
 	}
+	prompt := slices.DeleteFunc(slices.Clone(chain.Servers), func(s topology.Server) bool { return s.Delay > 0 })
 	switch away := s.awayReplica(); {
 	case s.Product.Open != nil || repairs(s.Verdict) || s.Verdict.Action == topology.Wait: // the servers are about to change
 		return Task{}
@@ -51,6 +52,9 @@ func (s Situation) taskForObstacle(r promote.Rehearsal) Task {
 	case r.Obstacle == promote.ObstacleNoAcker && promote.LacksAloneAfter(chain):
 		return Task{Needed: true, Command: "failoverd inventory", Text: "Writes stop when one of the two servers is lost. Add a third server, " +
 			"or let the remaining one go on alone, unprotected: " + promote.SetAloneAfter + "."}
+	case r.Obstacle == promote.ObstacleNoAcker && len(prompt) == 2 && len(chain.Servers) > 2:
+		return run("inventory", "%[2]s A delayed replica never acknowledges. Add a server, or remove the delay in what %[1]s prints, "+
+			"and apply that.", why)
 	}
 	return run("doctor "+chain.Product, "%[2]s Find the cause: %[1]s.", why)
 }

@@ -134,6 +134,10 @@ func TestTaskNamesWhatHelps(t *testing.T) {
 		{"a chain of two is whole", "", func(s *shop) { s.keep("a", "b") }, "failoverd inventory", "aloneAfter: 10s"},
 		{"a chain of two has aloneAfter", "", func(s *shop) { s.keep("a", "b"); s.chain().Policy.AloneAfter = topology.Duration(time.Second) },
 			"", "Nothing."},
+		{"the third server is delayed", "", func(s *shop) {
+			s.keep("a", "b", "c")
+			s.chain().Servers[2].Delay, s.facts("c").Link.Delay = topology.Duration(time.Hour), topology.Duration(time.Hour)
+		}, "failoverd inventory", "Add a server, or remove the delay"},
 		{"commits hang at the master", "", func(s *shop) { s.facts("a").HangingCommits = 3 },
 			"failoverd failover shop --reason TEXT", "disk of a"},
 		{"a failover waits for an acker that was lost long before", masterDead, func(s *shop) {
