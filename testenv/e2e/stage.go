@@ -109,3 +109,15 @@ func SkipIfShort(t *testing.T) {
 		t.Skip("needs real MySQL servers")
 	}
 }
+
+// MySQLForBackupOf returns the MySQL of the tests. It skips the test if a backup of that series cannot be restored into it.
+func MySQLForBackupOf(t *testing.T, major, minor int) testenv.Install {
+	t.Helper()
+	SkipIfShort(t)
+	install, err := testenv.FindServer(t.Context(), nil)
+	require.NoError(t, err)
+	if !install.AtLeast(major, minor) {
+		t.Skipf("the backup is of MySQL %d.%d, and cannot be restored into %s", major, minor, install.Version)
+	}
+	return install
+}

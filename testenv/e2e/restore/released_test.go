@@ -9,16 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/test/released"
-	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
 func TestAReleasedCopyIsRestored(t *testing.T) {
-	e2e.SkipIfShort(t)
+	install := e2e.MySQLForBackupOf(t, 9, 7)
 	dir := t.TempDir()
 	require.NoError(t, released.First.Unpack(dir))
-	install, err := testenv.FindServer(t.Context(), nil)
-	require.NoError(t, err)
 	store := filepath.Join(dir, "copies", "store")
 	restore := []string{"restore", "shop", "--new", filepath.Join(dir, "server"), "--store", "file://" + store,
 		"--mysqld", install.Mysqld, "--to-gtid", "77286d8f-fa74-11f1-a1f8-02fc00000001:1-262"} // between the two snapshots
@@ -42,11 +39,9 @@ func TestAReleasedCopyIsRestored(t *testing.T) {
 
 // The second release stored the binary log of three epochs, with two cuts.
 func TestAReleasedBackupIsRestoredAcrossFailovers(t *testing.T) {
-	e2e.SkipIfShort(t)
+	install := e2e.MySQLForBackupOf(t, 9, 7)
 	dir := t.TempDir()
 	require.NoError(t, released.Second.Unpack(dir))
-	install, err := testenv.FindServer(t.Context(), nil)
-	require.NoError(t, err)
 	code, out, errs := e2e.Run(t, "restore", "shop", "--new", filepath.Join(dir, "server"),
 		"--store", "file://"+filepath.Join(dir, "copies", "store"), "--mysqld", install.Mysqld)
 	require.Zero(t, code, errs)

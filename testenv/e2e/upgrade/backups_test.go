@@ -20,14 +20,12 @@ import (
 )
 
 func TestReleasedBackupsRestoreAsBefore(t *testing.T) {
-	e2e.SkipIfShort(t)
-	install, err := testenv.FindServer(t.Context(), nil)
-	require.NoError(t, err)
+	install := e2e.MySQLForBackupOf(t, 9, 7)
 	for _, release := range released.All {
 		for i, r := range e2e.Must(release.Restores()) {
 			t.Run(fmt.Sprint(release, "-", i), func(t *testing.T) {
-				if !install.AtLeast(9, 7) || slices.Contains(r.Flags, "physical") && install.AtLeast(9, 8) {
-					t.Skipf("the backup is of MySQL 9.7, and cannot be restored into %s", install.Version)
+				if slices.Contains(r.Flags, "physical") && install.AtLeast(9, 8) {
+					t.Skipf("the physical base is of MySQL 9.7, and cannot be restored into %s", install.Version)
 				}
 				t.Parallel()
 				dir := unpacked(t, release)
@@ -41,12 +39,7 @@ func TestReleasedBackupsRestoreAsBefore(t *testing.T) {
 }
 
 func TestRestoreGoesAroundSnapshotsThatLostDeltaPieces(t *testing.T) {
-	e2e.SkipIfShort(t)
-	install, err := testenv.FindServer(t.Context(), nil)
-	require.NoError(t, err)
-	if !install.AtLeast(8, 4) {
-		t.Skipf("the backup is of MySQL 8.4, and cannot be restored into %s", install.Version)
-	}
+	install := e2e.MySQLForBackupOf(t, 8, 4)
 	dir := unpacked(t, released.Third)
 	code, _, errs := restoreNew(t, install, dir, "damaged", "--snapshot", released.DamagedSnapshots[0])
 	assert.NotZero(t, code, errs)
