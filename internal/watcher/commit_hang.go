@@ -11,8 +11,9 @@ const hangingAfter = 5 * time.Second
 
 // withoutPassingCommits counts no hanging commit at a server that has committed since the probe before. MySQL shows only how old a
 // session's statement is, and for an applier how old its transaction is, so a probe can meet an old one in a commit that takes no time.
+// Commits that wait for an acknowledgement stay counted: behind a slow line, some end while others wait.
 func withoutPassingCommits(was, is *topology.Facts) *topology.Facts {
-	if was == nil || is.HangingCommits == 0 || was.Executed.Equal(is.Executed) {
+	if was == nil || is.HangingCommits == 0 || is.Source.Waiting > 0 || was.Executed.Equal(is.Executed) {
 		return is
 	}
 	moved := *is // facts may be shared
