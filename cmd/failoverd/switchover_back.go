@@ -109,8 +109,19 @@ func (r *roundTrip) switchTo(ctx context.Context, to string, epoch uint64) (time
 	return promote.Outage(promote.Switchover, state.Outcome.Phases, state.Outcome.Seen), nil
 }
 
-// back waits until the chain is healthy, and makes the old master the master again.
+// back makes the old master the master again. It asks again after a refusal: a busy server that was healthy may just have missed a probe.
 func (r *roundTrip) back(ctx context.Context, to string) (time.Duration, error) {
+	for end := time.Now().Add(r.wait); ; retry.Sleep(ctx, 200*time.Millisecond) {
+		outage, err := r.tryBack(ctx, to)
+		var refusal *api.Error
+		if !errors.As(err, &refusal) || refusal.Code != api.Refused || time.Now().After(end) {
+			return outage, err
+		}
+	}
+}
+
+// tryBack waits until the chain is healthy, and asks for the switchover.
+func (r *roundTrip) tryBack(ctx context.Context, to string) (time.Duration, error) {
 	if _, err := r.awaitHealthy(ctx); err != nil {
 		return 0, err
 	}

@@ -1,12 +1,17 @@
 package main
 
 import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -54,6 +59,30 @@ func TestRehearsalIsRefusedWhereTheChainCouldNotStandIt(t *testing.T) {
 	assert.Equal(t, exitRefused, code)
 	assert.Contains(t, errs, "the chain is not healthy: ")
 	assert.Contains(t, errs, "paused by")
+}
+
+func TestRehearsalAsksAgainWhenTheWayBackIsRefused(t *testing.T) {
+	s := newShell(t)
+	s.backend.Runs, s.backend.Settles = true, true
+	var refused atomic.Bool
+	watcher := s.server.Config.Handler
+	busy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if p, _ := s.backend.Product("shop"); r.Method != http.MethodPost || p.Chain.Epoch != 2 || refused.Swap(true) {
+			watcher.ServeHTTP(w, r)
+			return
+		}
+		refusal := api.Errorf(api.Refused, "db1 does not answer")
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(refusal.Status())
+		assert.NoError(t, json.NewEncoder(w).Encode(refusal))
+	}))
+	defer busy.Close()
+	s.env["FAILOVERD_ENDPOINTS"] = busy.URL
+
+	code, out, errs := s.run("switchover shop --and-back --yes --reason sale")
+	require.Zero(t, code, out+errs)
+	assert.True(t, refused.Load())
+	assert.Equal(t, topology.Master, seats(s)["db1"])
 }
 
 func TestRehearsalStopsWhereTheWayBackIsNotPossible(t *testing.T) {
