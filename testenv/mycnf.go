@@ -22,12 +22,14 @@ type serverConfig struct {
 
 // trimmed keeps a server small and quick to start. performance_schema stays on for the replication_* tables, threads and
 // processlist; unused statistics are off. The character set is MySQL's default, which some builds change.
+// InnoDB's log writer threads spin, and starve the other servers of a small machine. 9.7 switches them off there by itself.
 const trimmed = `
 mysqlx=0
 character_set_server=utf8mb4
 innodb_buffer_pool_size=32M
 loose_innodb_redo_log_capacity=32M
 innodb_log_buffer_size=4M
+innodb_log_writer_threads=OFF
 innodb_buffer_pool_dump_at_shutdown=OFF
 innodb_buffer_pool_load_at_startup=OFF
 innodb_io_capacity=2000
