@@ -99,7 +99,7 @@ func TestOnlyARealDenialOfALoginCounts(t *testing.T) {
 		{"ALTER USER r IDENTIFIED BY 'x'", "ALTER USER r IDENTIFIED BY 'pw-r'", "^$", "1045"},
 		{"RENAME USER r TO r@'192.0.2.%'", "RENAME USER r@'192.0.2.%' TO r", "^$", "^$"},
 		{offlineSQL, onlineSQL, "^$", "^$"},
-		{"RENAME USER r TO gone", "RENAME USER gone TO r", "^$", "1045"},
+		{"RENAME USER r TO gone", "RENAME USER gone TO r", "^$", "1045|1524"}, // 8.4 gives an unknown user a plugin at random
 		{"ALTER USER r ACCOUNT LOCK", "ALTER USER r ACCOUNT UNLOCK", "^$", "3118"},
 		{"REVOKE REPLICATION SLAVE ON *.* FROM r", "GRANT REPLICATION SLAVE ON *.* TO r", "^$", "lacks REPLICATION SLAVE"},
 		{"REVOKE SELECT ON performance_schema.* FROM c", "DO 0", "1142", "^$"},
