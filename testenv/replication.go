@@ -54,7 +54,7 @@ func (s *Server) Follow(ctx context.Context, source *Server, acks bool) error {
 		fmt.Sprintf("SET GLOBAL rpl_semi_sync_replica_enabled=%t", acks),
 		fmt.Sprintf("CHANGE REPLICATION SOURCE TO SOURCE_HOST='%s', SOURCE_PORT=%d, SOURCE_USER='%s', "+
 			"SOURCE_PASSWORD='%s', SOURCE_AUTO_POSITION=1, SOURCE_HEARTBEAT_PERIOD=0.5, SOURCE_CONNECT_RETRY=1, "+
-			"SOURCE_RETRY_COUNT=1000000, GET_SOURCE_PUBLIC_KEY=1", source.Host, source.Port,
+			"SOURCE_RETRY_COUNT=1000000, GET_SOURCE_PUBLIC_KEY=1, SOURCE_SSL=1", source.Host, source.Port,
 			Accounts.Replication.User, Accounts.Replication.Password),
 		"START REPLICA",
 	} {

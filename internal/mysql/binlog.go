@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"database/sql"
@@ -69,9 +68,9 @@ func (c Config) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield 
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	syncer := replication.NewBinlogSyncer(replication.BinlogSyncerConfig{
+	config := replication.BinlogSyncerConfig{
 		ServerID: 1<<31 + rand.Uint32N(1<<31), Flavor: gomysql.MySQLFlavor,
-		Host: host, Port: uint16(number), User: account.User, Password: account.Password, TLSConfig: c.binlogTLS(host),
+		Host: host, Port: uint16(number), User: account.User, Password: account.Password,
 		Localhost: LogReaderHost,
 		Option: func(cn *client.Conn) error {
 			_, err := cn.Execute(ownReaderSQL)
@@ -82,12 +81,21 @@ func (c Config) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield 
 		HeartbeatPeriod: binlogHeartbeat, ReadTimeout: binlogSilence, DisableRetrySync: true,
 		EventCacheCount: 1, // events may be large
 		Logger:          slog.New(slog.DiscardHandler),
+	}
+	var syncer *replication.BinlogSyncer
+	var stream *replication.BinlogStreamer
+	err = conn.Negotiate(c.Addr, c.TLS, func(secure *tls.Config) (err error) {
+		config.TLSConfig = secure
+		syncer = replication.NewBinlogSyncer(config)
+		if stream, err = syncer.StartSyncGTID(excluded); err != nil {
+			syncer.Close()
+		}
+		return err
 	})
-	defer syncer.Close()
-	stream, err := syncer.StartSyncGTID(excluded)
 	if err != nil {
 		return conn.WrapError(op, binlogError(ctx, err), account.Password)
 	}
+	defer syncer.Close()
 	last := ""
 	for {
 		e, err := stream.GetEvent(ctx)
@@ -132,16 +140,6 @@ func dialerOf(ctx context.Context) func(context.Context, string, string) (net.Co
 		}
 		return cn, err
 	}
-}
-
-// binlogTLS is the TLS that the control session uses, with the server's name.
-func (c Config) binlogTLS(host string) *tls.Config {
-	if c.TLS == nil {
-		return nil
-	}
-	verifying := c.TLS.Clone()
-	verifying.ServerName = cmp.Or(verifying.ServerName, host)
-	return verifying
 }
 
 // binlogError makes the library's errors those of the rest of this package: what

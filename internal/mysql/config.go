@@ -21,7 +21,7 @@ type Credentials struct {
 	Probe       Account
 	Control     Account
 	Replication Replication
-	// TLS is nil for plain text.
+	// TLS is as in Config.
 	TLS *tls.Config
 }
 
@@ -33,14 +33,15 @@ func (c Credentials) Accounts() conn.Accounts {
 // Replication is how replicas log in to their source.
 type Replication struct {
 	Account Account
-	// TLS makes the link refuse plain text. Without it the link uses what the
-	// server's defaults give (since 8.4 TLS without verification).
+	// TLS makes the link refuse plain text. Without it the link encrypts where its source offers that.
 	TLS bool
 	// CA is the path, on the replica, of the authority that signed the sources'
 	// certificates; with it the source's name is verified too. It implies TLS.
 	CA string
 	// AnyHost leaves the source's name out, as VerifyCA does.
 	AnyHost bool
+	// OwnCA says that servers may have certificates of the installation's CA. A new link then tries topology.OwnCA first.
+	OwnCA bool
 }
 
 // Config says how to reach one server.
@@ -49,7 +50,7 @@ type Config struct {
 	Addr string
 	// Account logs in: the control account for Open, the probe account for NewProbe.
 	Account Account
-	// TLS is nil for plain text; passwords are then sent RSA-encrypted.
+	// TLS is required if it is set. With nil, sessions encrypt where the server offers it.
 	TLS *tls.Config
 	// Replication is what Follow gives to replicas, and what looks compare links with.
 	Replication Replication

@@ -151,7 +151,8 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	link.Silence, link.Signs = topology.Duration(silence(link.IO, r.number(), r.number())), r.text()
 	received := r.text()
 	link.AutoPosition, link.Heartbeat = r.flag(), topology.Duration(r.number().Float64*float64(time.Second))
-	link.TLS = topology.LinkTLS{On: r.flag(), Verify: r.flag(), CA: r.text(), Cert: r.text(), Key: r.text()}
+	link.TLS = topology.LinkTLS{On: r.flag(), Verify: r.flag(), CA: r.text(), Cert: r.text(), Key: r.text(), Optional: r.flag()}
+	link.UntriedTLS = !link.TLS.On && !link.TLS.Optional && link.IO == topology.On && link.SQL == topology.On
 	receiverError := r.integer()
 	link.IOError, link.Drift = replicationError(receiverError, r.text()), g.replication.Drift(link.TLS, receiverError)
 	applierError := r.integer()
@@ -160,7 +161,7 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	f.HangingCommits, f.LoginsHeldBy, f.WritesHeldBy = int(r.integer()), r.text(), r.text()
 	delay, parked := unparked(time.Duration(r.integer()) * time.Second)
 	if link.Delay = topology.Duration(delay); parked {
-		link.SQL = topology.Off
+		link.SQL, link.UntriedTLS = topology.Off, false
 	}
 	behind := r.number() // NULL while no transaction is being applied
 	link.Behind, link.Idle = topology.Duration(time.Duration(max(behind.Float64, 0))*time.Microsecond),

@@ -18,13 +18,20 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 	if account.User == "" {
 		return fmt.Errorf("%s: no replication account is configured", op)
 	}
-	changeSource := func(ctx context.Context, cn *sql.Conn, before linkState, options string) error {
-		args := []any{source.Host, source.Port, account.User, account.Password}
-		if want := raised(raised(s.cfg.Replication.linkTLS(), before.tls), tls); want.On { // else the server's default stays
-			options, args = options+changeSourceTLS, append(args, tlsArguments(want)...)
+	// connect changes the source with these options, and starts replication with the statement start.
+	connect := func(ctx context.Context, cn *sql.Conn, before linkState, options, start string) error {
+		required := raised(raised(s.cfg.Replication.linkTLS(), before.tls.Required()), tls)
+		// A link that could not verify does not try again when it moves: that would delay a failover.
+		choices := tlsChoices(required, before.tls.CA == topology.OwnCA || s.cfg.Replication.OwnCA && before.receiver == "")
+		security, values := tlsOptions(before.tls, choices[0])
+		args := append([]any{source.Host, source.Port, account.User, account.Password}, values...)
+		if _, err := cn.ExecContext(ctx, fmt.Sprintf(changeSourceSQL, options+security), args...); err != nil {
+			return err
 		}
-		_, err := cn.ExecContext(ctx, fmt.Sprintf(changeSourceSQL, options), args...)
-		return err
+		if err := exec(ctx, cn, start); err != nil {
+			return err
+		}
+		return s.keepReceiving(ctx, cn, choices[1:])
 	}
 	setup, err := s.applierSetup(ctx, op)
 	if err != nil {
@@ -32,22 +39,19 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 	}
 	if setup.autoPosition && !slices.Contains(unreadable, setup.failure) {
 		return s.moveLink(ctx, op, setup, func(ctx context.Context, cn *sql.Conn, before linkState) error {
-			return changeSource(ctx, cn, before, "")
+			return connect(ctx, cn, before, "", StartReceiverSQL)
 		})
 	}
 	return s.replaceLink(ctx, op, func(ctx context.Context, cn *sql.Conn, before linkState) error {
-		if err := changeSource(ctx, cn, before, changeSourceStopped); err != nil {
-			return err
-		}
-		return exec(ctx, cn, startReplicaSQL)
+		return connect(ctx, cn, before, changeSourceStopped, startReplicaSQL)
 	})
 }
 
-// moveLink runs changeSource with the receiver stopped and the applier running, which keeps the relay log. Neither lag, nor a lock,
+// moveLink runs connect with the receiver stopped and the applier running, which keeps the relay log. Neither lag, nor a lock,
 // nor a delay holds that up, nor a statement that fails: a parked applier does not get to it. The applier rolls half a transaction back
 // when it comes to the first event of the new source.
 func (s *Server) moveLink(ctx context.Context, op string, setup applierSetup,
-	changeSource func(context.Context, *sql.Conn, linkState) error) error {
+	connect func(context.Context, *sql.Conn, linkState) error) error {
 	before, err := s.link(ctx, op)
 	if err != nil {
 		return err
@@ -70,10 +74,7 @@ func (s *Server) moveLink(ctx context.Context, op string, setup applierSetup,
 		case !now.applies:
 			return fmt.Errorf("the applier has just stopped, and the relay log would be discarded: %w", promote.ErrNotYet)
 		}
-		if err := changeSource(ctx, cn, before); err != nil {
-			return err
-		}
-		return exec(ctx, cn, StartReceiverSQL)
+		return connect(ctx, cn, before)
 	})
 	err = s.resume(ctx, linkState{receiver: before.receiver}, err)
 	switch {

@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	mysqldriver "github.com/go-sql-driver/mysql"
-
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
@@ -48,10 +46,11 @@ func (p *Probe) greet(ctx context.Context) *greeting {
 		})
 	}
 	cfg := p.cfg.Login().DriverConfig()
-	asked, made := ctx, g // the driver keeps the function for as long as the connection stands, and need not keep these
 	cfg.DialFunc = func(dial context.Context, network, addr string) (net.Conn, error) {
-		ctx, g := asked, made
-		asked, made = nil, nil
+		ctx := ctx
+		if g.socket != nil { // once more, without TLS
+			ctx = dial
+		}
 		dial, stop := context.WithCancelCause(dial)
 		defer stop(nil)
 		defer context.AfterFunc(ctx, func() { stop(ctx.Err()) })()
@@ -64,19 +63,17 @@ func (p *Probe) greet(ctx context.Context) *greeting {
 			cn.Close()
 			return nil, fmt.Errorf("a %s connection is not TCP", network)
 		}
-		close(g.connected)
+		if g.socket == nil {
+			close(g.connected)
+		}
 		g.socket = &socket{TCPConn: tcp}
 		return g.socket, nil
 	}
 	go func() {
 		defer close(g.done)
 		defer cancel()
-		connector, err := mysqldriver.NewConnector(cfg)
-		if err != nil {
-			g.err = err
-			return
-		}
-		g.cn, g.err = connector.Connect(own)
+		defer func() { ctx = nil }() // the driver keeps DialFunc for as long as the connection stands
+		g.cn, g.err = conn.NewConnector(cfg).Connect(own)
 		if g.err != nil && g.socket != nil && g.socket.failure != nil && own.Err() == nil && conn.ErrorNumber(g.err) == 0 {
 			g.err = errors.Join(g.err, g.socket.failure)
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	mysqldriver "github.com/go-sql-driver/mysql"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -92,11 +91,7 @@ func (p *Probe) heartSession(ctx context.Context) (conn.Wire, error) {
 	defer cancel()
 	cfg := p.cfg.Login().DriverConfig()
 	cfg.Params = conn.Params("1")
-	connector, err := mysqldriver.NewConnector(cfg)
-	if err != nil {
-		return nil, err
-	}
-	cn, err := connector.Connect(ctx)
+	cn, err := conn.NewConnector(cfg).Connect(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	mysqldriver "github.com/go-sql-driver/mysql"
-
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -41,11 +39,7 @@ func (LocalRoot) session(ctx context.Context, socket string, do func(context.Con
 	defer cancel()
 	cfg := conn.Login{Addr: socket, Account: Account{User: "root"}}.DriverConfig()
 	cfg.Net = "unix"
-	connector, err := mysqldriver.NewConnector(cfg)
-	if err != nil {
-		return err
-	}
-	db := sql.OpenDB(connector)
+	db := sql.OpenDB(conn.NewConnector(cfg))
 	defer db.Close()
 	if err := do(ctx, db); err != nil {
 		return fmt.Errorf("as root at %s: %w", socket, err)

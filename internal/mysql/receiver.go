@@ -1,13 +1,11 @@
 package mysql
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -29,28 +27,12 @@ func (l linkState) receives() bool {
 
 func linkOf(ctx context.Context, cn *sql.Conn) (l linkState, err error) {
 	err = cn.QueryRowContext(ctx, linkSQL).Scan(&l.receiver, &l.applies, &l.slowHeartbeat, &l.errorNumber,
-		&l.tls.On, &l.tls.Verify, &l.tls.CA, &l.tls.Cert, &l.tls.Key)
+		&l.tls.On, &l.tls.Verify, &l.tls.CA, &l.tls.Cert, &l.tls.Key, &l.tls.Optional)
 	if errors.Is(err, sql.ErrNoRows) {
 		err = nil
 	}
 	return l, err
 }
-
-// linkTLS is the least TLS that the configuration gives a link.
-func (r Replication) linkTLS() topology.LinkTLS {
-	return topology.LinkTLS{On: r.TLS || r.CA != "", CA: r.CA, Verify: r.CA != "" && !r.AnyHost}
-}
-
-// raised is has with all that least has besides. Files that has names stay.
-func raised(has, least topology.LinkTLS) topology.LinkTLS {
-	has.On, has.Verify, has.CA = has.On || least.On, has.Verify || least.Verify, cmp.Or(has.CA, least.CA)
-	if has.Cert == "" && least.Cert != "" {
-		has.Cert, has.Key = least.Cert, least.Key
-	}
-	return has
-}
-
-func tlsArguments(t topology.LinkTLS) []any { return []any{t.On, t.Verify, t.CA, t.Cert, t.Key} }
 
 // refusedLogin says that the receiver's last error is one that the configured account may cure.
 func (r Replication) refusedLogin(errorNumber int64) bool {
@@ -63,13 +45,18 @@ var loginErrors = []int64{conn.CodeAccessDenied, conn.CodeAccountLocked, conn.Co
 
 // Drift is Link.Drift.
 func (r Replication) Drift(tls topology.LinkTLS, errorNumber int64) string {
-	switch want := raised(tls, r.linkTLS()); {
+	required := tls.Required()
+	switch want := raised(required, r.linkTLS()); {
 	case r.refusedLogin(errorNumber):
 		return "its password is refused"
-	case want.On != tls.On:
+	case !tls.On && (want.On || errorNumber == conn.CodeSecureTransport):
 		return "it does not use TLS"
-	case want != tls:
+	case want.On != required.On:
+		return "it does not require TLS"
+	case want != required:
 		return "it does not verify the certificate of its source"
+	case errorNumber == conn.CodeClientTLS && tls.On && tls != required:
+		return "its TLS fails, and it may use less"
 	}
 	return ""
 }
@@ -79,18 +66,22 @@ func (r Replication) Drift(tls topology.LinkTLS, errorNumber int64) string {
 func (s *Server) StartReceiver(ctx context.Context) error {
 	return s.change(ctx, "start receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		link, err := linkOf(ctx, cn)
-		want := link.tls
+		var fallbacks []topology.LinkTLS
 		if err == nil && !link.receives() && link.applies {
-			want = raised(link.tls, s.cfg.Replication.linkTLS())
-			err = s.correct(ctx, cn, link, want)
+			required := link.tls.Required()
+			choices := tlsChoices(raised(required, s.cfg.Replication.linkTLS()), link.tls.CA == topology.OwnCA)
+			if choices[0].Required() != required { // what is configured may not work. Link.Drift then goes on to show it
+				choices = append(choices, tlsChoices(required, false)...)
+			}
+			err, fallbacks = s.correct(ctx, cn, link, choices[0]), choices[1:]
 		}
 		if err != nil && conn.ErrorNumber(err) == 0 {
 			return err
 		}
-		if err := exec(ctx, cn, StartReceiverSQL); err != nil || want == link.tls {
+		if err := exec(ctx, cn, StartReceiverSQL); err != nil {
 			return err
 		}
-		return s.keepReceiving(ctx, cn, link.tls)
+		return s.keepReceiving(ctx, cn, fallbacks)
 	})
 }
 
@@ -101,36 +92,14 @@ func (s *Server) correct(ctx context.Context, cn *sql.Conn, link linkState, tls 
 		options, args = changeSourceLogin, []any{r.Account.User, r.Account.Password}
 	}
 	if tls != link.tls {
-		options, args = options+changeSourceTLS, append(args, tlsArguments(tls)...)
+		more, values := tlsOptions(link.tls, tls)
+		options, args = options+more, append(args, values...)
 	}
 	if options == "" && !link.slowHeartbeat {
 		return nil
 	}
 	_, err := cn.ExecContext(ctx, fmt.Sprintf(correctLinkSQL, options), args...)
 	return err
-}
-
-// keepReceiving gives the link its former TLS back when the configured one does not work, as when the authority's file is missing on
-// this host. Else one wrong line in the configuration would stop every acker. Link.Drift goes on to show it.
-func (s *Server) keepReceiving(ctx context.Context, cn *sql.Conn, former topology.LinkTLS) error {
-	for began := time.Now(); time.Since(began) < s.cfg.Timeout/2; {
-		time.Sleep(10 * time.Millisecond)
-		link, err := linkOf(ctx, cn)
-		if err == nil && link.receiver == topology.Connecting && link.errorNumber == 0 {
-			continue
-		}
-		if err != nil || link.errorNumber != conn.CodeClientTLS {
-			return err
-		}
-		if err := exec(ctx, cn, StopReceiverSQL); err != nil {
-			return err
-		}
-		if link, err = linkOf(ctx, cn); err == nil && link.applies {
-			err = s.correct(ctx, cn, link, former)
-		}
-		return errors.Join(err, exec(ctx, cn, StartReceiverSQL))
-	}
-	return nil
 }
 
 // resume starts the threads that ran before a primitive that the server refused. After ErrNotYet the receiver has to stay stopped,

@@ -81,6 +81,57 @@ func TestLinksGainTLSAndNeverLoseIt(t *testing.T) {
 	assert.Equal(t, verified, mysqltest.AwaitFacts(t, b.server, "what it is given", receiving).Link.TLS)
 }
 
+func TestALinkUsesAsMuchTLSAsItsSourceOffers(t *testing.T) {
+	w, ctx := world(t), t.Context()
+	a, b := w.A.(*realNode), w.B.(*realNode)
+	open := func(required bool) *Server {
+		s, err := Open(Config{Addr: b.mysqld.Addr(), Account: credentials.Control, Timeout: time.Minute,
+			Replication: Replication{Account: credentials.Replication.Account, OwnCA: true, TLS: required}})
+		require.NoError(t, err)
+		t.Cleanup(func() { s.Close() })
+		return s
+	}
+	s := open(false)
+	link := func() *topology.Link { return mysqltest.AwaitFacts(t, s, "it receives", receiving).Link }
+	restarted := func() topology.LinkTLS {
+		require.NoError(t, s.StopReceiver(ctx))
+		require.NoError(t, s.StartReceiver(ctx))
+		return link().TLS
+	}
+	offer := func(settings string) {
+		mysqltest.AsRoot(t, a.mysqld, "SET GLOBAL "+settings, "ALTER INSTANCE RELOAD TLS NO ROLLBACK ON ERROR")
+	}
+	const stock = "ssl_ca = 'ca.pem', ssl_cert = 'server-cert.pem', ssl_key = 'server-key.pem', tls_version = DEFAULT, ssl_cipher = DEFAULT"
+	t.Cleanup(func() { offer(stock) })
+	encrypted := topology.LinkTLS{On: true, Optional: true}
+
+	mysqltest.AsRoot(t, b.mysqld, StopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0, SOURCE_TLS_VERSION = ''", StartReceiverSQL)
+	assert.True(t, link().UntriedTLS)
+	assert.Equal(t, encrypted, restarted())
+	require.NoError(t, s.ForgetSource(ctx))
+	require.NoError(t, s.Follow(ctx, a.Place(), topology.LinkTLS{}))
+	assert.Equal(t, topology.LinkTLS{On: true, Optional: true, CA: topology.OwnCA}, link().TLS, "the test's servers have one CA")
+
+	offer("ssl_cert = 'ca.pem', ssl_key = 'ca-key.pem', ssl_cipher = 'DHE-RSA-AES128-GCM-SHA256', tls_version = 'TLSv1.2'")
+	probe, err := NewProbe(Config{Addr: a.mysqld.Addr(), Account: credentials.Probe, LookTimeout: time.Minute})
+	require.NoError(t, err)
+	defer probe.Close()
+	_, err = probe.Ping(ctx)
+	assert.NoError(t, err, "Go has no such cipher, so the session is plain")
+
+	offer("tls_version = ''")
+	require.NoError(t, s.Follow(ctx, a.Place(), topology.LinkTLS{}))
+	assert.Equal(t, topology.LinkTLS{Optional: true}, link().TLS)
+	assert.False(t, link().UntriedTLS, "it is not restarted again and again")
+	assert.NoError(t, Config{Addr: a.mysqld.Addr(), Account: credentials.Replication.Account}.ReadBinlog(ctx, topology.GTIDSet{},
+		func([]byte) (bool, error) { return false, nil }, func() (bool, error) { return false, nil }))
+
+	require.NoError(t, open(true).Follow(ctx, a.Place(), topology.LinkTLS{}))
+	require.NoError(t, s.Follow(ctx, a.Place(), topology.LinkTLS{}))
+	refused := mysqltest.AwaitFacts(t, s, "it fails", func(f topology.Facts) bool { return f.Link.IOError != "" })
+	assert.Equal(t, topology.LinkTLS{On: true}, refused.Link.TLS, "TLS that was asked for stays")
+}
+
 func TestARefusedFollowLeavesTheThreadsAsTheyWere(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	b := w.B.(*realNode)

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"sync"
 
-	mysqldriver "github.com/go-sql-driver/mysql"
-
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
@@ -26,10 +24,7 @@ type sessions struct {
 }
 
 func openSessions(cfg Config, most int) (*sessions, error) {
-	connector, err := mysqldriver.NewConnector(cfg.Login().DriverConfig())
-	if err != nil {
-		return nil, fmt.Errorf("server %s: %w", cfg.Addr, err)
-	}
+	connector := conn.NewConnector(cfg.Login().DriverConfig())
 	p := &sessions{connector: connector, admit: cfg.Admit, own: map[uint64]bool{}}
 	p.db = sql.OpenDB(p)
 	p.db.SetMaxOpenConns(most)
@@ -168,9 +163,5 @@ func OpenPool(cfg Config, variables map[string]string) (*sql.DB, error) {
 	}
 	d := cfg.Login().DriverConfig()
 	d.Params = variables
-	connector, err := mysqldriver.NewConnector(d)
-	if err != nil {
-		return nil, fmt.Errorf("server %s: %w", cfg.Addr, err)
-	}
-	return sql.OpenDB(connector), nil
+	return sql.OpenDB(conn.NewConnector(d)), nil
 }

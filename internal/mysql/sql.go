@@ -80,7 +80,10 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
 	ownReaderSQL = `SET @failoverd_reader = 1, sql_big_selects = 1, sql_select_limit = 18446744073709551615, max_execution_time = 0`
 
 	// linkTLSColumns are the fields of topology.LinkTLS. 8.0.
-	linkTLSColumns = `c.SSL_ALLOWED = 'YES', c.SSL_VERIFY_SERVER_CERTIFICATE = 'YES', c.SSL_CA_FILE, c.SSL_CERTIFICATE, c.SSL_KEY`
+	linkTLSColumns = `c.SSL_ALLOWED = 'YES', c.SSL_VERIFY_SERVER_CERTIFICATE = 'YES', c.SSL_CA_FILE, c.SSL_CERTIFICATE, c.SSL_KEY,
+ c.TLS_VERSION = '` + optionalTLS + `'`
+	// optionalTLS marks a link as topology.LinkTLS.Optional. It is MySQL's default list of versions, in an order that no manual has.
+	optionalTLS = `TLSv1.3,TLSv1.2`
 
 	// positionSQL touches no table. 5.7.
 	positionSQL = `SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed`
@@ -212,9 +215,10 @@ WHERE a.CHANNEL_NAME = ''`
 	changeSourceSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?, SOURCE_PASSWORD = ?,
  SOURCE_HEARTBEAT_PERIOD = 0.5, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 100000000, GET_SOURCE_PUBLIC_KEY = 1%s FOR CHANNEL ''`
 	// changeSourceStopped are the options that MySQL takes only while both threads are stopped.
-	changeSourceStopped = `, SOURCE_AUTO_POSITION = 1, SOURCE_CONNECTION_AUTO_FAILOVER = 0`
-	changeSourceTLS     = `, SOURCE_SSL = ?, SOURCE_SSL_VERIFY_SERVER_CERT = ?, SOURCE_SSL_CA = ?, SOURCE_SSL_CERT = ?, SOURCE_SSL_KEY = ?`
-	changeSourceLogin   = `, SOURCE_USER = ?, SOURCE_PASSWORD = ?, GET_SOURCE_PUBLIC_KEY = 1`
+	changeSourceStopped  = `, SOURCE_AUTO_POSITION = 1, SOURCE_CONNECTION_AUTO_FAILOVER = 0`
+	changeSourceTLS      = `, SOURCE_SSL = ?, SOURCE_SSL_VERIFY_SERVER_CERT = ?, SOURCE_SSL_CA = ?, SOURCE_SSL_CERT = ?, SOURCE_SSL_KEY = ?`
+	changeSourceVersions = `, SOURCE_TLS_VERSION = ?`
+	changeSourceLogin    = `, SOURCE_USER = ?, SOURCE_PASSWORD = ?, GET_SOURCE_PUBLIC_KEY = 1`
 
 	// closeSQL closes the server for everybody; it implies read_only. It waits for
 	// running statements and for commits that wait for an acknowledgement, at most

@@ -1,6 +1,7 @@
 package promote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,6 +90,9 @@ func relink(ctx context.Context, s stepContext, server Server, facts topology.Fa
 	}
 	mayAck := s.fitness(s.step.Server, facts).Offers(s.step.Server, source.Name)
 	if here {
+		if facts.Link.UntriedTLS && !s.plan.Kind.Promotes() {
+			facts.Link.Drift = cmp.Or(facts.Link.Drift, "it had not tried TLS")
+		}
 		if err := follow(ctx, s, server, facts, mayAck); err != nil || !facts.Link.Drifted() {
 			return "", err
 		}

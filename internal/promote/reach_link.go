@@ -45,7 +45,7 @@ func connected(ctx context.Context, s stepContext, server Server) error {
 	for look := 0; ; look++ {
 		facts, err := server.Look(ctx)
 		switch link := facts.Link; {
-		case err != nil || link == nil || link.IO == topology.On && link.Drift == "":
+		case err != nil || link == nil || link.IO == topology.On && link.Drift == "" && !link.UntriedTLS:
 			return err
 		case look == receivedLooks:
 			return fmt.Errorf("its link is %s (%s): %w", link.IO, cmp.Or(link.IOError, link.Drift, "no error"), ErrNotYet)

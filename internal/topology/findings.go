@@ -44,8 +44,8 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 		if e.server.Suspect == nil {
 			now.Suspect = e.suspect
 		}
-		if link := e.facts.Link; link != nil && link.TLS.On && link.IO == On && e.server.Standing == In && e.server.Seat != Master {
-			now.LinkTLS = link.TLS
+		if link := e.facts.Link; link != nil && link.TLS.Required().On && link.IO == On && e.server.Standing == In && e.server.Seat != Master {
+			now.LinkTLS = link.TLS.Required()
 		}
 		if now != was {
 			if out.Servers == nil {

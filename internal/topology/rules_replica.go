@@ -109,12 +109,21 @@ func replicaAstray(p *Assessment) (first found, ok bool) {
 			continue
 		}
 		source := p.SourceFor(s.Name)
-		if why := astray(seen.facts, source, p.Offers(s.Name, source.Name)); why != "" &&
-			(!ok || p.Chain.IsAcker(s.Name) && !p.Chain.IsAcker(first.server)) {
+		why := astray(seen.facts, source, p.Offers(s.Name, source.Name))
+		if why == "" && seen.facts.Link.UntriedTLS && p.mayEncryptLinks() {
+			why = "replicates without TLS"
+		}
+		if why != "" && (!ok || p.Chain.IsAcker(s.Name) && !p.Chain.IsAcker(first.server)) {
 			first, ok = found{server: s.Name, why: s.Name + " " + why}, true
 		}
 	}
 	return first, ok
+}
+
+// mayEncryptLinks reports whether a plain link that works is restarted with TLS now. It is no fault while failoverd may not act.
+func (p *Assessment) mayEncryptLinks() bool {
+	may, _ := p.Chain.MayAct(p.Now, Mend)
+	return may
 }
 
 // SourceFor is the server that the named one should replicate from now: the

@@ -173,6 +173,23 @@ type LinkTLS struct {
 	CA     string `json:"ca,omitempty"`
 	Cert   string `json:"cert,omitempty"`
 	Key    string `json:"key,omitempty"`
+	// Optional says that nobody has asked for TLS. failoverd has tried it by itself, and switches it off for a source without TLS.
+	Optional bool `json:"optional,omitempty"`
+}
+
+// OwnCA is the CA file of a link that failoverd verifies by itself, for as long as that works. It is in the replica's data directory.
+const OwnCA = "./ca.pem"
+
+// Required returns what a person or the configuration has asked for. A link never loses that.
+func (t LinkTLS) Required() LinkTLS {
+	if t.CA == OwnCA && !t.Verify {
+		t.CA = ""
+	}
+	if t == (LinkTLS{On: true, Optional: true}) {
+		return LinkTLS{}
+	}
+	t.Optional = false
+	return t
 }
 
 // Open says whether ordinary accounts can write here.
@@ -272,6 +289,8 @@ type Link struct {
 	// Standstill says that the applier has had work for a while and finished no transaction: see Pace.
 	Standstill bool    `json:"standstill,omitempty"`
 	TLS        LinkTLS `json:"tls,omitzero"`
+	// UntriedTLS says that the link runs in plain text and has never tried TLS. StartReceiver tries it.
+	UntriedTLS bool `json:"untriedTLS,omitempty"`
 	// Idle says that the receiver is stopped and the applier works at no transaction.
 	Idle bool `json:"idle,omitempty"`
 	// Drift says how the link differs from the configuration, such as "its password is refused"; empty when it does not.

@@ -95,7 +95,7 @@ var statements = []statement{
 	{"SELECT COALESCE((SELECT SERVICE_STATE", func(a *session, _ string) *result { return row(on(a.server.receives)) }},
 	{"SELECT a.SERVICE_STATE", func(a *session, _ string) *result { return row(on(a.server.applies), 0, "") }},
 	{"SELECT s.SERVICE_STATE", func(a *session, _ string) *result {
-		return row(on(a.server.receives), flag(a.server.applies), 0, 0, 0, 0, "", "", "")
+		return row(on(a.server.receives), flag(a.server.applies), 0, 0, 1, 0, "", "", "", 1)
 	}},
 	{"SELECT s.SCHEMA_NAME", func(*session, string) *result { return row("shop") }},
 	{"XA RECOVER", none},
@@ -167,7 +167,7 @@ func (a *session) facts(string) *result {
 	settings := fmt.Sprintf(settings, s.Host, s.Port, on(s.offers), on(s.acks > 0), max(s.acks, 1))
 	uptime := int(time.Since(s.started).Seconds()) + 3600
 	status := fmt.Sprintf(status, uptime, on(s.acks > 0), s.ackers())
-	link := make([]any, 20)
+	link := make([]any, 21)
 	if s.source != nil {
 		silence := any(100_000.0) // microseconds
 		if s.source.down || !s.receives {
@@ -178,7 +178,7 @@ func (a *session) facts(string) *result {
 			io = "CONNECTING"
 		}
 		link = []any{s.source.Host, s.source.Port, s.source.UUID, io, on(s.applies), silence, silence, "", s.set(), 1, 0.5,
-			0, 0, "", "", "", 0, "", 0, ""}
+			1, 0, "", "", "", 1, 0, "", 0, ""}
 	}
 	columns := append([]any{s.UUID, version, s.id, flag(s.closed), flag(s.closed), flag(s.offline), s.set(), "", settings,
 		status, 151}, link...)

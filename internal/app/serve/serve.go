@@ -142,7 +142,9 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 
 // mysqlConfig returns the settings for a connection to a MySQL server with the given account.
 func (p *Service) mysqlConfig(s topology.Server, account mysql.Account) mysql.Config {
-	return mysql.Config{Addr: s.Addr(), Account: account, TLS: p.credentials.TLS, Replication: p.credentials.Replication,
+	replication := p.credentials.Replication
+	replication.OwnCA = p.cfg.Enroll.Given()
+	return mysql.Config{Addr: s.Addr(), Account: account, TLS: p.credentials.TLS, Replication: replication,
 		CloneDataRate: p.cfg.MySQL.Clone.DataRate, CloneNetworkRate: p.cfg.MySQL.Clone.NetworkRate}
 }
 

@@ -72,12 +72,11 @@ type MySQL struct {
 	Probe       Account `yaml:"probe"`
 	Control     Account `yaml:"control"`
 	Replication Account `yaml:"replication"`
-	// CA makes connections to the servers use TLS and verify it; without it they
-	// are plain and passwords travel RSA-encrypted.
+	// CA makes connections to the servers require TLS and verify it. Without it they encrypt where the server offers that.
 	CA string `yaml:"ca"`
 	// Verify says what of a server's certificate is verified: see VerifyIdentity and VerifyCA.
 	Verify string `yaml:"verify"`
-	// ReplicationTLS makes replicas use TLS to their source.
+	// ReplicationTLS makes replicas require TLS to their source.
 	ReplicationTLS bool  `yaml:"replicationTLS"`
 	Clone          Clone `yaml:"clone"`
 }

@@ -51,7 +51,7 @@ type DumpServer struct {
 type DumpMySQL struct {
 	User     string `yaml:"user"`
 	Password Secret `yaml:"password"`
-	// CA makes the connection use TLS and verify it.
+	// CA makes the connection require TLS and verify it.
 	CA string `yaml:"ca"`
 	// Verify is as in the watchers' file.
 	Verify string `yaml:"verify"`

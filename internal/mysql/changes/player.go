@@ -17,6 +17,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/server"
 
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
@@ -87,7 +88,11 @@ func (r *replay) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.source, err = serve(ctx, host, version, r.History, hasKeyring, r.player.config.TLS != nil); err != nil {
+	encrypted, err := conn.Encrypted(ctx, r.db)
+	if err != nil {
+		return err
+	}
+	if r.source, err = serve(ctx, host, version, r.History, hasKeyring, encrypted); err != nil {
 		return err
 	}
 	var before []variables.Setting

@@ -1,7 +1,6 @@
 package changes
 
 import (
-	"crypto/tls"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -24,9 +23,7 @@ func TestReplayUsesTLSWhereTheSessionDoes(t *testing.T) {
 	require.NoError(t, err)
 	exec(t, b, "GRANT ALL ON *.* TO copier@'%'", "RESET BINARY LOGS AND GTIDS",
 		"SET GLOBAL log_output = 'TABLE'", "TRUNCATE mysql.general_log", "RESET BINARY LOGS AND GTIDS", "SET GLOBAL general_log = ON")
-	config := configOf(b)
-	config.TLS = &tls.Config{InsecureSkipVerify: true} // the server made its own certificate
-	_, err = NewPlayer(config).Play(t.Context(), binlog.Replay{From: base, History: history})
+	_, err = NewPlayer(configOf(b)).Play(t.Context(), binlog.Replay{From: base, History: history})
 	exec(t, b, "SET GLOBAL general_log = OFF")
 	require.NoError(t, err)
 

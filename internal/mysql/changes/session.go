@@ -25,11 +25,7 @@ func open(c mysql.Config) (*sql.DB, error) {
 	d.InterpolateParams = true
 	d.ConnectionAttributes = "program_name:failoverd"
 	d.Params = conn.SessionSettings()
-	connector, err := driver.NewConnector(d)
-	if err != nil {
-		return nil, err
-	}
-	return sql.OpenDB(connector), nil
+	return sql.OpenDB(conn.NewConnector(d)), nil
 }
 
 // variableOf is a global variable of the server, empty when it has none of that name.

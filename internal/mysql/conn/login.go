@@ -30,7 +30,7 @@ type Login struct {
 	// Addr is host:port.
 	Addr    string
 	Account Account
-	// TLS is nil for plain text; passwords are then sent RSA-encrypted.
+	// TLS is required if it is set. With nil, sessions encrypt where the server offers it.
 	TLS *tls.Config
 	// Timeout bounds the login and each call, 2 s when zero.
 	Timeout time.Duration

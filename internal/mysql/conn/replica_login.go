@@ -2,26 +2,13 @@ package conn
 
 import (
 	"context"
-	"crypto/tls"
 	"database/sql"
-	"errors"
-
-	mysqldriver "github.com/go-sql-driver/mysql"
 )
 
 // OpenAsReplica logs in with the replication account in place of cfg.Account. A failure is in Session.Err.
-// If a login without TLS is denied, it retries with unverified TLS, because the account may require encryption.
 func OpenAsReplica(ctx context.Context, cfg Login, account Account) *Session {
 	cfg.Account = account
-	g := Open(ctx, cfg, ForReading)
-	if cfg.TLS != nil || ErrorNumber(g.Err) != CodeAccessDenied {
-		return g
-	}
-	cfg.TLS = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true} // in place of plain text: no authority is configured
-	if encrypted := Open(ctx, cfg, ForReading); !errors.Is(encrypted.Err, mysqldriver.ErrNoTLS) {
-		return encrypted
-	}
-	return g
+	return Open(ctx, cfg, ForReading)
 }
 
 // DeniesReplicasToo reports whether a server that denied this host's login with account must deny its replicas too. It asks over control.

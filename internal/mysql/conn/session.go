@@ -48,20 +48,17 @@ func Open(ctx context.Context, cfg Login, why Purpose) *Session {
 		d.MultiStatements = true
 		d.ConnectionAttributes += "," + ReadsOnly + ":1"
 	}
-	tcp, err := dialer.DialContext(ctx, d.Net, d.Addr)
-	if err != nil {
-		s.Err = cmp.Or(ctx.Err(), err)
-		return s
+	stop := func() bool { return false }
+	defer func() { stop() }()
+	d.Timeout, d.DialFunc = 0, func(_ context.Context, network, addr string) (net.Conn, error) {
+		tcp, err := dialer.DialContext(ctx, network, addr)
+		if err == nil {
+			stop()
+			s.tcp, stop = tcp, context.AfterFunc(ctx, func() { tcp.Close() })
+		}
+		return tcp, err
 	}
-	s.tcp = tcp
-	defer context.AfterFunc(ctx, func() { tcp.Close() })()
-	d.Timeout, d.DialFunc = 0, func(context.Context, string, string) (net.Conn, error) { return tcp, nil }
-	connector, err := mysqldriver.NewConnector(d)
-	if err != nil {
-		s.Err = errors.Join(err, tcp.Close())
-		return s
-	}
-	conn, err := connector.Connect(context.WithoutCancel(ctx))
+	conn, err := NewConnector(d).Connect(context.WithoutCancel(ctx))
 	if err != nil {
 		s.Err = cmp.Or(ctx.Err(), err)
 		return s

@@ -7,6 +7,9 @@ const (
 	// pingSQL asks for a sign of life. It works on every MySQL version, and needs no privilege.
 	pingSQL = `SELECT 1`
 
+	// cipherSQL shows the session's cipher, which is empty without TLS. It works on every MySQL version, and needs no privilege.
+	cipherSQL = `SHOW SESSION STATUS LIKE 'Ssl_cipher'`
+
 	// otherLoginsSQL asks whether a user has an account for other hosts, or this server replicates with a client certificate.
 	// It needs MySQL 8.0 and AccountsPrivilege.
 	otherLoginsSQL = `SELECT EXISTS (SELECT User FROM mysql.user WHERE User = ?

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"sync"
 
-	mysqldriver "github.com/go-sql-driver/mysql"
-
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -114,11 +112,7 @@ func versionWithoutSettings(ctx context.Context, cfg conn.Login) (version string
 	defer cancel()
 	plain := cfg.DriverConfig()
 	plain.Params = nil
-	connector, err := mysqldriver.NewConnector(plain)
-	if err != nil {
-		return "", err
-	}
-	db := sql.OpenDB(connector)
+	db := sql.OpenDB(conn.NewConnector(plain))
 	defer db.Close()
 	return version, db.QueryRowContext(ctx, versionSQL).Scan(&version)
 }
@@ -303,8 +297,7 @@ func loginRemedy(err error, a mysql.Account) string {
 	var authority x509.UnknownAuthorityError
 	switch number := conn.ErrorNumber(err); {
 	case number == conn.CodeSecureTransport:
-		return "watcher.yaml: mysql.ca = the file with the CA of the servers' certificates, and for those that mysqld made for itself (ca.pem " +
-			"in its data directory) mysql.verify = ca; then restart the watchers"
+		return "give the server a certificate and TLSv1.2 or later: it requires TLS, and offers none that works"
 	case number == conn.CodeMustChangePassword || number == conn.CodePasswordExpired:
 		return "ALTER USER " + conn.Grantee(a) + " IDENTIFIED BY '<the configured password>' PASSWORD EXPIRE NEVER"
 	case errors.As(err, &host), err != nil && strings.Contains(err.Error(), "x509: cannot validate certificate for"):

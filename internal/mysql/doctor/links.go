@@ -66,15 +66,21 @@ func tlsGrade(t topology.LinkTLS) int {
 	return slices.Index([]bool{!t.On, t.CA == "" && !t.Verify, !t.Verify, true}, true)
 }
 
-// checkLinkTLS checks that tls, the TLS of this server's replication link, is no weaker than configured or than any other link in facts.
+// checkLinkTLS checks that tls, the TLS of this server's link, is on, and no weaker than configured or required of another link.
 // drift is the caller's comparison with the configuration: it is not empty if the link is weaker.
 func checkLinkTLS(at position, facts map[string]topology.Facts, tls topology.LinkTLS, drift string) Finding {
 	grade := tlsGrade(tls)
-	if drift != "" {
+	switch {
+	case drift != "":
 		return at.unmet("link-tls", tlsGrades[grade]+", less than is configured")
+	case !tls.On && tls.Optional:
+		return at.unmet("link-tls", "no TLS: it failed when the link was started").
+			withRemedy("give the source a certificate; then here: STOP REPLICA IO_THREAD. Mode auto starts it with TLS")
+	case !tls.On:
+		return at.unmet("link-tls", tlsGrades[grade]).withRemedy("mode auto restarts the link with TLS")
 	}
 	for _, other := range at.chain.Servers {
-		if link := facts[other.Name].Link; link != nil && tlsGrade(link.TLS) > grade {
+		if link := facts[other.Name].Link; link != nil && tlsGrade(link.TLS.Required()) > grade {
 			return at.unmet("link-tls", fmt.Sprintf("%s, while %s has %s", tlsGrades[grade], other.Name, tlsGrades[tlsGrade(link.TLS)]))
 		}
 	}

@@ -34,8 +34,7 @@ func TestServersWithTheirOwnCertificatesAreReached(t *testing.T) {
 	ca := filepath.Join(a.Dir, "data", "ca.pem")
 	with := credentials
 	findings := Examine(ctx, mysqltest.ServerOf(a), with).Findings
-	assert.Contains(t, findings[0].Found, "3159")
-	assert.Contains(t, findings[0].Mend, "mysql.ca")
+	assert.Equal(t, OK, finding(t, findings, "a", "probe-account").Level, "TLS needs no setting")
 
 	with.TLS = &tls.Config{RootCAs: authorities(t, ca), MinVersion: tls.VersionTLS12}
 	findings = Examine(ctx, mysqltest.ServerOf(a), with).Findings

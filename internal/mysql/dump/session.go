@@ -1,8 +1,8 @@
 package dump
 
 import (
-	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
 // session is one connection to a server. It is used by one goroutine at a time. When
@@ -28,8 +29,7 @@ const connectTimeout = 10 * time.Second
 
 // connect logs in and settles everything on which an answer could depend.
 func connect(ctx context.Context, cfg mysql.Config, capabilities ...uint32) (*session, error) {
-	host, _, err := net.SplitHostPort(cfg.Addr)
-	if err != nil {
+	if _, _, err := net.SplitHostPort(cfg.Addr); err != nil {
 		return nil, fmt.Errorf("server address %q is not host:port", cfg.Addr)
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
@@ -39,6 +39,7 @@ func connect(ctx context.Context, cfg mysql.Config, capabilities ...uint32) (*se
 	dial := func(_ context.Context, _, addr string) (net.Conn, error) {
 		link, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 		if err == nil {
+			stop()
 			s.link = link
 			stop = context.AfterFunc(ctx, func() { link.Close() }) // the library's handshake knows no context
 		}
@@ -54,14 +55,13 @@ func connect(ctx context.Context, cfg mysql.Config, capabilities ...uint32) (*se
 				return err
 			}
 		}
-		if cfg.TLS != nil {
-			t := cfg.TLS.Clone()
-			t.ServerName = cmp.Or(t.ServerName, host)
-			c.SetTLSConfig(t)
-		}
 		return nil
 	}
-	s.conn, err = client.ConnectWithDialer(ctx, "tcp", cfg.Addr, cfg.Account.User, cfg.Account.Password, "", dial, option)
+	err := conn.Negotiate(cfg.Addr, cfg.TLS, func(secure *tls.Config) (err error) {
+		s.conn, err = client.ConnectWithDialer(ctx, "tcp", cfg.Addr, cfg.Account.User, cfg.Account.Password, "", dial, option,
+			func(c *client.Conn) error { c.SetTLSConfig(secure); return nil })
+		return err
+	})
 	if stopped := stop(); err == nil && !stopped {
 		err = context.Cause(ctx)
 	}

@@ -90,11 +90,7 @@ func (s *Server) open(settings map[string]string) (*sql.DB, error) {
 	if err := d.Apply(driver.BeforeConnect(packetLimitFrom(d.Clone()))); err != nil {
 		return nil, err
 	}
-	connector, err := driver.NewConnector(d)
-	if err != nil {
-		return nil, fmt.Errorf("server %s: %w", s.cfg.Addr, err)
-	}
-	db := sql.OpenDB(connector)
+	db := sql.OpenDB(conn.NewConnector(d))
 	db.SetMaxOpenConns(s.opts.Workers + 1)
 	db.SetMaxIdleConns(s.opts.Workers + 1)
 	return db, nil
@@ -104,14 +100,10 @@ func (s *Server) open(settings map[string]string) (*sql.DB, error) {
 // it before it sets anything, and so under the server's max_execution_time and sql_select_limit.
 func packetLimitFrom(plain *driver.Config) func(context.Context, *driver.Config) error {
 	return func(ctx context.Context, next *driver.Config) error {
-		connector, err := driver.NewConnector(plain)
-		if err != nil {
-			return err
-		}
-		db := sql.OpenDB(connector)
+		db := sql.OpenDB(conn.NewConnector(plain))
 		defer db.Close()
 		var limit int
-		err = db.QueryRowContext(ctx, packetLimitSQL).Scan(&limit)
+		err := db.QueryRowContext(ctx, packetLimitSQL).Scan(&limit)
 		next.MaxAllowedPacket = limit - 1
 		return err
 	}

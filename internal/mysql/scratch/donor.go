@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	driver "github.com/go-sql-driver/mysql"
-
 	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
@@ -65,11 +63,7 @@ func (c Cloner) ask(ctx context.Context) (donor, error) {
 	defer cancel()
 	config := c.Donor.Login().DriverConfig()
 	config.Params = conn.SessionSettings()
-	connector, err := driver.NewConnector(config)
-	if err != nil {
-		return donor{}, err
-	}
-	db := sql.OpenDB(connector)
+	db := sql.OpenDB(conn.NewConnector(config))
 	defer db.Close()
 	d := donor{variables: map[string]string{}}
 	var name, value string

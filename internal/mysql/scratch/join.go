@@ -2,12 +2,14 @@ package scratch
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"net"
 	"strconv"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -49,7 +51,7 @@ func (s *Server) Join(ctx context.Context, addr string, as mysql.Replication) (s
 	switch {
 	case as.CA != "":
 		security, args = changeSourceTLSCA, append(args, as.CA, !as.AnyHost)
-	case as.TLS:
+	case as.TLS || offersTLS(ctx, addr, as.Account):
 		security = changeSourceTLS
 	}
 	if _, err := s.db.ExecContext(ctx, fmt.Sprintf(changeSourceSQL, security), args...); err != nil {
@@ -123,4 +125,12 @@ func (s *Server) look(ctx context.Context, probes, linked bool) (l look, err err
 	}
 	err = s.db.QueryRowContext(ctx, linkSQL).Scan(&l.receiver, &l.applier, &l.receiverError, &l.applierError, &l.heartbeats)
 	return l, err
+}
+
+// offersTLS reports whether a session with the source is encrypted. The link itself reports a login that fails.
+func offersTLS(ctx context.Context, addr string, account mysql.Account) bool {
+	db := sql.OpenDB(conn.NewConnector(conn.Login{Addr: addr, Account: account}.DriverConfig()))
+	defer db.Close()
+	encrypted, err := conn.Encrypted(ctx, db)
+	return encrypted || err != nil
 }

@@ -200,14 +200,11 @@ func (s *Server) start(ctx context.Context, options []string) error {
 	d.Logger = &driver.NopLogger{}
 	d.InterpolateParams = true
 	d.Params = conn.SessionSettings()
-	connector, err := driver.NewConnector(d)
-	if err != nil {
-		return err
-	}
+	var err error
 	if s.proc, err = startProcess(s.log(), s.in.mysqld, append([]string{"--defaults-file=" + s.config()}, options...)...); err != nil {
 		return err
 	}
-	s.db = sql.OpenDB(connector)
+	s.db = sql.OpenDB(conn.NewConnector(d))
 	for {
 		if err = s.db.PingContext(ctx); err == nil {
 			return nil

@@ -194,7 +194,7 @@ var homes = map[string][]string{
 		"testenv/benchclients",
 		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
 	"github.com/go-mysql-org/": {"internal/mysql", "internal/mysql/summary", "internal/mysql/errant", "internal/rewind", "internal/mysql/dump",
-		"internal/mysql/load", "internal/mysql/changes", "internal/mysql/event", "testenv/farm"},
+		"internal/mysql/load", "internal/mysql/changes", "internal/mysql/event", "internal/mysql/conn", "testenv/farm"},
 	"github.com/hashicorp/raft":           {"internal/cluster"},
 	"go.etcd.io/bbolt":                    {"internal/cluster"},
 	"github.com/prometheus/client_golang": {"internal/metrics"},

@@ -24,7 +24,7 @@ var adapted = []Mutant{
 		Kill: []string{"./internal/mysql", "-run", "^TestARefusedPasswordIsReplacedAndTheRelayLogStays$"}},
 	{Name: "follow-lowers-tls", Breaks: "A new link has the TLS of the old one.",
 		Edits: []Edit{{"internal/mysql/follow.go",
-			"linkTLS(), before.tls), tls)",
+			"linkTLS(), before.tls.Required()), tls)",
 			"linkTLS(), tls), tls)"}},
 		Kill: []string{"./internal/mysql", "-run", "^TestLinksGainTLSAndNeverLoseIt$"}},
 	{Name: "refused-follow-starts-a-revoked-acker", Breaks: "Only threads that ran are started again.",

@@ -1,0 +1,80 @@
+package conn
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"net"
+
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+	mysqldriver "github.com/go-sql-driver/mysql"
+)
+
+// NewConnector returns the connector for all sessions of go-sql-driver. They use TLS as Negotiate describes, except at a Unix socket.
+// config.DialFunc may be called twice for one session.
+func NewConnector(config *mysqldriver.Config) driver.Connector { return connector{config} }
+
+type connector struct{ config *mysqldriver.Config }
+
+// Connect implements driver.Connector.
+func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
+	login := func(secure *tls.Config) error {
+		config := c.config.Clone() // the driver would remember for all later sessions that one had no TLS
+		config.TLS, config.AllowFallbackToPlaintext = secure, c.config.TLS == nil
+		once, err := mysqldriver.NewConnector(config)
+		if err == nil {
+			cn, err = once.Connect(ctx)
+		}
+		return err
+	}
+	if c.config.Net == "unix" {
+		err = login(nil)
+	} else {
+		err = Negotiate(c.config.Addr, c.config.TLS, login)
+	}
+	return cn, err
+}
+
+// Driver implements driver.Connector.
+func (connector) Driver() driver.Driver { return mysqldriver.MySQLDriver{} }
+
+// Negotiate calls login with the TLS for the server at addr. Configured TLS is required. If that is nil, TLS is preferred and not
+// verified, as by MySQL's --ssl-mode=PREFERRED: login is called again with nil if the server has no TLS that this program speaks.
+func Negotiate(addr string, configured *tls.Config, login func(*tls.Config) error) error {
+	if configured != nil {
+		host, _, _ := net.SplitHostPort(addr) // the dial reports a bad address
+		named := configured.Clone()
+		named.ServerName = cmp.Or(named.ServerName, host)
+		return login(named)
+	}
+	agreed := false
+	err := login(&tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, // in place of plain text: no CA is configured
+		VerifyConnection: func(tls.ConnectionState) error { agreed = true; return nil }})
+	if err == nil || agreed || !lacksTLS(err) {
+		return err
+	}
+	return login(nil)
+}
+
+// lacksTLS reports whether a login that failed before TLS was agreed did so because of TLS. A busy server or a broken connection must
+// not lead to plain text.
+func lacksTLS(err error) bool {
+	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == tlsAlert {
+		return true
+	}
+	_, refused := errors.AsType[*gomysql.MyError](err)
+	return !refused && ErrorNumber(err) == 0 && !NoAnswer(err) && !errors.Is(err, gomysql.ErrBadConn)
+}
+
+// tlsAlert is the Op of the error by which crypto/tls passes on an alert of the other end.
+const tlsAlert = "remote error"
+
+// Encrypted reports whether the sessions of db use TLS.
+func Encrypted(ctx context.Context, db *sql.DB) (bool, error) {
+	var name, cipher string
+	err := db.QueryRowContext(ctx, cipherSQL).Scan(&name, &cipher)
+	return cipher != "", err
+}

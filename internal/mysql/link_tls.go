@@ -1,0 +1,78 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// linkTLS is the least TLS that the configuration gives a link.
+func (r Replication) linkTLS() topology.LinkTLS {
+	return topology.LinkTLS{On: r.TLS || r.CA != "", CA: r.CA, Verify: r.CA != "" && !r.AnyHost}
+}
+
+// raised is has with all that least has besides. Files that has names stay.
+func raised(has, least topology.LinkTLS) topology.LinkTLS {
+	has.On, has.Verify, has.CA = has.On || least.On, has.Verify || least.Verify, cmp.Or(has.CA, least.CA)
+	if has.Cert == "" && least.Cert != "" {
+		has.Cert, has.Key = least.Cert, least.Key
+	}
+	return has
+}
+
+// tlsChoices lists the settings that a link tries, the strongest first and required last. A replica has no mode that prefers TLS.
+func tlsChoices(required topology.LinkTLS, verify bool) (choices []topology.LinkTLS) {
+	encrypted := required
+	encrypted.On, encrypted.Optional = true, !required.On
+	if verified := encrypted; verify && required.CA == "" && !required.Verify {
+		verified.CA = topology.OwnCA
+		choices = append(choices, verified)
+	}
+	if choices = append(choices, encrypted); !required.On {
+		choices = append(choices, topology.LinkTLS{Optional: true})
+	}
+	return choices
+}
+
+// tlsOptions returns the options of CHANGE REPLICATION SOURCE that give a link with has the settings want.
+func tlsOptions(has, want topology.LinkTLS) (options string, args []any) {
+	options, args = changeSourceTLS, []any{want.On, want.Verify, want.CA, want.Cert, want.Key}
+	switch { // a person's list of versions stays
+	case want.Optional:
+		return options + changeSourceVersions, append(args, optionalTLS)
+	case has.Optional:
+		return options + changeSourceVersions, append(args, "")
+	}
+	return options, args
+}
+
+// keepReceiving watches a receiver that was just started, and gives its link the next of the fallbacks for as long as TLS fails.
+// Else an expired certificate, a missing file or one wrong line in the configuration would stop every acker.
+func (s *Server) keepReceiving(ctx context.Context, cn *sql.Conn, fallbacks []topology.LinkTLS) error {
+	for began := time.Now(); len(fallbacks) > 0 && time.Since(began) < s.cfg.Timeout/2; {
+		time.Sleep(2*time.Millisecond + time.Since(began)/8)
+		link, err := linkOf(ctx, cn)
+		if err == nil && link.receiver == topology.Connecting && link.errorNumber == 0 {
+			continue
+		}
+		if err != nil || link.errorNumber != conn.CodeClientTLS {
+			return err
+		}
+		if err := exec(ctx, cn, StopReceiverSQL); err != nil {
+			return err
+		}
+		if link, err = linkOf(ctx, cn); err == nil && link.applies {
+			err = s.correct(ctx, cn, link, fallbacks[0])
+		}
+		if err := errors.Join(err, exec(ctx, cn, StartReceiverSQL)); err != nil {
+			return err
+		}
+		fallbacks = fallbacks[1:]
+	}
+	return nil
+}
