@@ -17,11 +17,11 @@ import (
 
 // granting is what "grants" was asked for.
 type granting struct {
-	config, initFile     string
-	writeProbe, withDump bool
-	withRestore          bool
-	users                mysql.Credentials
-	dumper, filler       mysql.Account
+	config, initFile, host string
+	writeProbe, withDump   bool
+	withRestore            bool
+	users                  mysql.Credentials
+	dumper, filler         mysql.Account
 }
 
 func (c *cli) grantsCommand() *cobra.Command {
@@ -41,7 +41,11 @@ are in comments at the end.
 
 --write-probe adds the heartbeat table, which the watchers write for products with
 "writeProbe". --dump adds the account of the dump service: it reads everything,
-password hashes included, and writes nothing.
+password hashes included, and cannot write rows. It can create and drop triggers and
+events, because MySQL shows their definitions to no lesser privilege.
+
+--host limits where the accounts log in from. It must cover the watchers, all servers
+and the dump service. The SQL that other commands suggest still says '%'.
 
 --init-file writes the statements, with the passwords, to a file for a new server that
 is not in a chain yet. Run it there as root ("mysql <FILE"), or start mysqld with it
@@ -59,6 +63,7 @@ FAILOVERD_RESTORE_PASSWORD.`,
 	f := cmd.Flags()
 	f.StringVarP(&g.config, "config", "c", "", "take the names from this watcher's configuration `file`")
 	f.StringVar(&g.initFile, "init-file", "", "write them with the passwords to this `file`, for a new server")
+	f.StringVar(&g.host, "host", "%", "the host part of the accounts: a `pattern` such as 10.0.0.0/24")
 	f.BoolVar(&g.writeProbe, "write-probe", false, "also the table that write probes need")
 	f.BoolVar(&g.withDump, "dump", false, "also the account of the dump service")
 	f.StringVar(&g.dumper.User, "dump-user", g.dumper.User, "the account of the dump service")
@@ -71,6 +76,9 @@ FAILOVERD_RESTORE_PASSWORD.`,
 }
 
 func (c *cli) grants(g granting) error {
+	if strings.TrimSpace(g.host) == "" {
+		return usagef("--host is empty: give a pattern such as 10.0.0.0/24, or leave it out")
+	}
 	if g.config != "" {
 		cfg, err := config.Load(g.config)
 		if err != nil {
@@ -91,7 +99,8 @@ func (c *cli) grants(g granting) error {
 	accounts := g.users.Accounts()
 	_, err := fmt.Fprintf(c.out, "%s;\n-- MySQL 8.0 and 8.1, only while no replica is delayed or of a later series: %s;\n"+
 		"-- MySQL 8.2 and later, only while no replica is of an earlier series: %s;\n", strings.Join(g.statements(conn.CommonGrants), ";\n"),
-		strings.Join(conn.GrantsBefore82(accounts), "; "), strings.Join(conn.GrantsSince82(accounts), "; "))
+		strings.Join(conn.ForHost(conn.GrantsBefore82(accounts), g.host), "; "),
+		strings.Join(conn.ForHost(conn.GrantsSince82(accounts), g.host), "; "))
 	return err
 }
 
@@ -106,7 +115,7 @@ func (g granting) statements(grants func(conn.Accounts) []string) []string {
 	if g.withRestore {
 		statements = append(statements, load.Grants(g.filler)...)
 	}
-	return statements
+	return conn.ForHost(statements, g.host)
 }
 
 // writeInitFile writes what makes the accounts at a server that is not in a chain yet.

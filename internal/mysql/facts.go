@@ -226,7 +226,7 @@ func replicationError(number int64, message string) string {
 	if number == 0 {
 		return ""
 	}
-	return fmt.Sprintf("error %d: %s", number, sqltext.ApplierErrorWithoutSecrets(message))
+	return fmt.Sprintf("error %d: %s", number, sqltext.ApplierErrorWithoutSecrets(int(number), message))
 }
 
 // nameValues reads what JSON_OBJECTAGG made; no rows give NULL.

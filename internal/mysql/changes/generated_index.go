@@ -185,7 +185,7 @@ func (r *replay) execUnlogged(ctx context.Context, statements []string) error {
 	return r.unlogged(ctx, func(cn *sql.Conn) error {
 		for _, statement := range statements {
 			if _, err := cn.ExecContext(ctx, statement); err != nil {
-				return err
+				return conn.WithoutValues(err)
 			}
 		}
 		return nil

@@ -106,9 +106,9 @@ func (t *logged) add(e *replication.BinlogEvent) {
 	}
 }
 
-// shown is the beginning of a statement on one line, without passwords.
+// shown is the beginning of a statement on one line, without passwords and row values.
 func shown(statement string) string {
-	words := strings.Fields(strings.ToValidUTF8(sqltext.WithoutSecrets(statement), "?"))
+	words := strings.Fields(strings.ToValidUTF8(sqltext.WithoutValues(sqltext.WithoutSecrets(statement)), "?"))
 	if line := []rune(strings.Join(words, " ")); len(line) > 300 {
 		return string(line[:300]) + "…"
 	}
@@ -121,7 +121,7 @@ var aroundReason = regexp.MustCompile(
 	`(?s)^Worker \d+ failed executing transaction .*?end_log_pos \d+; |\. Query: '.*|; the event's \w+ log .*`)
 
 func stoppedAt(t logged, number int, message string) *StoppedError {
-	message = aroundReason.ReplaceAllString(message, "")
+	message = sqltext.ErrorWithoutValues(number, aroundReason.ReplaceAllString(message, ""))
 	tokens, _ := t.statement.Tokens()
 	statement := sqltext.Join(tokens)
 	if number == 1064 && sqltext.WithoutSecrets(statement) != statement { // a syntax error quotes the statement

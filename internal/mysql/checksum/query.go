@@ -10,6 +10,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/verify"
 )
 
@@ -127,6 +128,7 @@ func (s *server) explain(err error) error {
 	if err == nil {
 		return nil
 	}
+	err = conn.WithoutValues(err)
 	if refusal, ok := errors.AsType[*driver.MySQLError](err); ok {
 		switch refusal.Number {
 		case errLockWait, errDeadlock, errExecutionTime:

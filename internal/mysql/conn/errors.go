@@ -14,6 +14,7 @@ import (
 
 	mysqldriver "github.com/go-sql-driver/mysql"
 
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -70,7 +71,7 @@ func WrapError(op string, err error, secrets ...string) error {
 	if ErrorNumber(err) == CodeSyntax && len(secrets) > 0 {
 		return &redactedError{fmt.Sprintf("%s: the server refused the statement's syntax (error %d)", op, CodeSyntax), err}
 	}
-	text := err.Error()
+	text := WithoutValues(err).Error()
 	longestFirst := func(a, b string) int { return len(b) - len(a) } // one secret may be part of another
 	for _, secret := range slices.SortedFunc(slices.Values(secrets), longestFirst) {
 		if secret != "" {
@@ -78,6 +79,16 @@ func WrapError(op string, err error, secrets ...string) error {
 		}
 	}
 	return &redactedError{op + ": " + text, err}
+}
+
+// WithoutValues masks the row values in an error of the server. It returns any other error, and nil, as it is.
+func WithoutValues(err error) error {
+	refusal, ok := errors.AsType[*mysqldriver.MySQLError](err)
+	if !ok {
+		return err
+	}
+	masked := sqltext.ErrorWithoutValues(int(refusal.Number), refusal.Message)
+	return &redactedError{strings.Replace(err.Error(), refusal.Message, masked, 1), err}
 }
 
 // NoSuchTable reports whether the server said that a table, or its database, does not exist.

@@ -76,6 +76,14 @@ func GrantsSince82(c Accounts) (out []string) {
 // Grantee returns the account's name for a GRANT statement: 'user'@'%'.
 func Grantee(a Account) string { return sqltext.String(a.User) + "@'%'" }
 
+// ForHost returns the statements with accounts that log in only from host, such as 10.0.0.0/24, in place of any host.
+func ForHost(statements []string, host string) (out []string) {
+	for _, statement := range statements { // in a password, the quotes would be escaped
+		out = append(out, strings.Replace(statement, "'@'%'", "'@"+sqltext.String(host), 1))
+	}
+	return out
+}
+
 // MissingGrants logs in and returns a GRANT statement for each of the given global privileges that cfg's account lacks.
 func MissingGrants(ctx context.Context, cfg Login, privileges []string) ([]string, error) {
 	g := Open(ctx, cfg, ForAnything)

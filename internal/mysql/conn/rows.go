@@ -14,7 +14,7 @@ type Querier interface {
 func EachRow(ctx context.Context, q Querier, query string, into []any, use func(), args ...any) error {
 	rows, err := q.QueryContext(ctx, query, args...)
 	if err != nil {
-		return err
+		return WithoutValues(err)
 	}
 	defer rows.Close()
 	for rows.Next() {
@@ -23,7 +23,7 @@ func EachRow(ctx context.Context, q Querier, query string, into []any, use func(
 		}
 		use()
 	}
-	return rows.Err()
+	return WithoutValues(rows.Err())
 }
 
 // Column returns the result of a query that selects one column. With an error, it returns the values that were read before it.

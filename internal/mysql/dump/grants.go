@@ -22,7 +22,7 @@ const dynamicPrivileges = "SHOW_ROUTINE, BACKUP_ADMIN, REPLICATION_SLAVE_ADMIN, 
 func Grants(a mysql.Account) []string {
 	who := account(a.User, "%")
 	return []string{
-		"CREATE USER IF NOT EXISTS " + who + " IDENTIFIED BY " + sqltext.String(a.Password),
+		"CREATE USER IF NOT EXISTS " + who + " IDENTIFIED BY " + sqltext.String(a.Password) + " PASSWORD EXPIRE NEVER",
 		"GRANT " + privileges + " ON *.* TO " + who,
 		"GRANT " + dynamicPrivileges + " ON *.* TO " + who,
 		grantTemporary(a),

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
@@ -123,7 +124,7 @@ func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set 
 	} else {
 		result, err = cn.ExecContext(ctx, string(statement))
 	}
-	return result, given, err
+	return result, given, conn.WithoutValues(err)
 }
 
 // literalBytes is the longest field of a large row that is written into the statement.

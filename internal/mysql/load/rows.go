@@ -194,7 +194,7 @@ func loadLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set st
 	driver.RegisterReaderHandler(name, f.reader)
 	defer driver.DeregisterReaderHandler(name)
 	result, err := cn.ExecContext(ctx, fmt.Sprintf(loadSQL, name, replace, table, fields, set))
-	return result, f.stop(), err
+	return result, f.stop(), conn.WithoutValues(err)
 }
 
 // fieldList names the columns, and gives those that are not taken from the text as
@@ -245,7 +245,7 @@ func readWarnings(ctx context.Context, cn *sql.Conn) (all []warning, err error) 
 
 func warningTexts(all []warning) (texts []string) {
 	for _, w := range all[:min(len(all), 3)] {
-		texts = append(texts, w.text)
+		texts = append(texts, sqltext.ErrorWithoutValues(w.number, w.text))
 	}
 	return texts
 }
@@ -287,7 +287,7 @@ func firstMatter(t snapshot.Table, warnings []warning) string {
 		case w.number == warnTruncated && c.Kind == "enum":
 		case w.number == warnRange && (c.Wire == snapshot.WireFloat || c.Wire == snapshot.WireDouble):
 		default:
-			return w.text
+			return sqltext.ErrorWithoutValues(w.number, w.text)
 		}
 	}
 	return ""

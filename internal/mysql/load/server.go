@@ -171,7 +171,7 @@ func (s *Server) session(ctx context.Context, do func(cn *sql.Conn) error) error
 
 func exec(ctx context.Context, cn *sql.Conn, statement string, args ...any) error {
 	_, err := cn.ExecContext(ctx, statement, args...)
-	return err
+	return conn.WithoutValues(err)
 }
 
 // execf runs a statement that is put together as by fmt.Sprintf. The caller quotes the names in it.

@@ -350,5 +350,5 @@ func TestWhatAServerWouldChangeIsAnError(t *testing.T) {
 	h.seal(t)
 	empty(t, target)
 	_, err = h.restore(t, newTarget(t, target, Options{}))
-	require.ErrorContains(t, err, "Duplicate entry")
+	require.ErrorContains(t, err, "Duplicate entry '?' for key")
 }

@@ -90,7 +90,7 @@ const timeout = 5 * time.Second
 func judge(before, now look, waited time.Duration) (seen string, err error) {
 	switch {
 	case now.applierError != "":
-		return "", fmt.Errorf("the applier stopped: %s", sqltext.ApplierErrorWithoutSecrets(now.applierError))
+		return "", fmt.Errorf("the applier stopped: %s", sqltext.ApplierErrorWithoutSecrets(0, now.applierError))
 	case now.receiver == "OFF" && now.receiverError != "":
 		return "", fmt.Errorf("the receiver stopped: %s", now.receiverError)
 	case now.receiver != "ON" || now.applier != "ON":

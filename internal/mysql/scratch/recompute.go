@@ -127,7 +127,7 @@ func sourceZone(ctx context.Context, cn *sql.Conn, settings map[string]string) (
 func run(ctx context.Context, cn *sql.Conn, statements ...string) error {
 	for _, statement := range statements {
 		if _, err := cn.ExecContext(ctx, statement); err != nil {
-			return err
+			return conn.WithoutValues(err)
 		}
 	}
 	return nil

@@ -13,10 +13,10 @@ var (
 // WithoutSecrets cuts a statement off where it may go on with a password or its hash.
 func WithoutSecrets(statement string) string { return secrets.ReplaceAllString(statement, "$1 …") }
 
-// ApplierErrorWithoutSecrets is WithoutSecrets for the statement that an applier's error message quotes.
-func ApplierErrorWithoutSecrets(message string) string {
+// ApplierErrorWithoutSecrets is WithoutSecrets for the statement that an applier's error message quotes. It masks row values too.
+func ApplierErrorWithoutSecrets(number int, message string) string {
 	if secrets.MatchString(message) {
 		message = syntaxQuote.ReplaceAllString(message, " at line ")
 	}
-	return failedQuery.ReplaceAllStringFunc(message, WithoutSecrets)
+	return ErrorWithoutValues(number, failedQuery.ReplaceAllStringFunc(message, WithoutSecrets))
 }

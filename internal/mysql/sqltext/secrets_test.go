@@ -14,6 +14,6 @@ func TestApplierErrorShowsNoHashOrPassword(t *testing.T) {
 		"use near 'AS '*D82'' at line 1'. Query: 'ALTER USER a IDENTIFIED AS '*D": "use at line 1'. Query: 'ALTER USER a IDENTIFIED …",
 		plain: plain,
 	} {
-		assert.Equal(t, want, ApplierErrorWithoutSecrets(message))
+		assert.Equal(t, want, ApplierErrorWithoutSecrets(0, message))
 	}
 }
