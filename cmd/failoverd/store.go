@@ -19,6 +19,9 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/yamlfile"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/publish"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 func (c *cli) storeCommand() *cobra.Command {
@@ -28,12 +31,19 @@ func (c *cli) storeCommand() *cobra.Command {
 
 func (c *cli) storePolicyCommand() *cobra.Command {
 	var locks bool
+	var product string
 	cmd := &cobra.Command{
 		Use:   "policy ROLE URL",
 		Short: "Print the least IAM policy for a role: watcher, follower, dump, restore or undelete",
 		Args:  cobra.ExactArgs(2),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			role, err := s3.FindRole(args[0])
+			if err == nil && cmd.Flags().Changed("product") {
+				if !topology.IsName(product) {
+					return usagef("--product %q: a name has only letters, digits, dots, dashes and underscores", product)
+				}
+				role, err = role.ForProduct(snapshot.Prefix(product), publish.ProductKey(product))
+			}
 			if err != nil {
 				return usageError(err)
 			}
@@ -45,6 +55,7 @@ func (c *cli) storePolicyCommand() *cobra.Command {
 			return nil
 		},
 	}
+	cmd.Flags().StringVar(&product, "product", "", "for dump, restore and undelete: only the backups of this `product`")
 	cmd.Flags().BoolVar(&locks, "object-lock", false, "for a store with objectLock")
 	return cmd
 }

@@ -68,7 +68,7 @@ func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
 func (s *Setup) testStore(ctx context.Context, store snapshot.NamedStore) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*storeTimeout)
 	defer cancel()
-	if err := s3.SelfTestCopies(ctx, store.Store, "selftest/dump-"+s.cfg.Server.Name+"/"); err != nil {
+	if err := s3.SelfTestCopies(ctx, store.Store, s3.DumpSelfTests+s.cfg.Server.Name+"/"); err != nil {
 		return fmt.Errorf("store %s: %w", store.Name, err)
 	}
 	return nil

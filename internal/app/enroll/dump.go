@@ -18,7 +18,8 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 	b := h.planBackups(ctx, &moves, grant)
 	store, keys, hasKeys := b.store, b.keys, b.hasKeys
 	if hasKeys && h.StoreKeys == (api.StoreKeys{}) {
-		p.note("The dump service gets the watchers' keys for the store. For keys of its own, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")
+		p.note("The dump service gets the watchers' keys, which open the whole store. For keys of its own, set AWS_ACCESS_KEY_ID and "+
+			"AWS_SECRET_ACCESS_KEY to keys of \"failoverd store policy dump URL --product %s\".", h.product)
 	}
 	files := append(p.storeDirectory(dumpUnit, store), secret("mysql", grant.Dump.Password))
 	if hasKeys {

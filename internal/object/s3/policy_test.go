@@ -126,3 +126,45 @@ func TestThePermissionsOfTheManualAreEnough(t *testing.T) {
 		}
 	}
 }
+
+func TestTheKeysOfOneProductOpenNoOther(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs versitygw")
+	}
+	ctx := t.Context()
+	service, err := testenv.NewStrictS3(ctx, t.TempDir(), true, func(said string) { t.Log(said) })
+	if errors.Is(err, testenv.ErrNoStrictS3) {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	t.Cleanup(service.Close)
+	url, codec := service.URL("prod"), ageCodec(t)
+	all := must(s3.Open(ctx, url, s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey}))
+	others := []string{snapshot.ManifestKey("shop2", "1"), publish.HeadKey, publish.ProductKey("shop2"), "errant/shop2/db1/x"}
+	for _, key := range append(others, publish.ProductKey("shop")) {
+		must(all.Put(ctx, key, []byte("{}"), object.Always))
+	}
+	role := must(must(s3.FindRole("dump")).ForProduct(snapshot.Prefix("shop"), publish.ProductKey("shop")))
+	require.NoError(t, service.AddUser(ctx, "user", "user-secret"))
+	require.NoError(t, service.SetPolicy(ctx, policyFor(t, "user", role.Needs, url, true)))
+	options := s3.Options{AccessKeyID: "user", SecretAccessKey: "user-secret", Attempts: 1,
+		Lock: s3.Lock{Mode: "governance", Days: 1, Of: snapshot.IsImmutable}}
+	store := must(s3.Open(ctx, url, options))
+
+	_, err = takeCopy(ctx, store, codec, 2)
+	assert.NoError(t, err)
+	_, err = snapshot.Sweep(ctx, snapshot.SweepRequest{Store: store, Codec: codec, Product: "shop", Grace: anyAge})
+	assert.NoError(t, err)
+	assert.NoError(t, s3.SelfTestCopies(ctx, store, s3.DumpSelfTests+"db4/"))
+	_, err = store.Get(ctx, publish.ProductKey("shop"))
+	assert.NoError(t, err)
+	examined := s3.Examine(ctx, url, options)
+	assert.Empty(t, examined.Missing(must(s3.FindRole("dump")), true))
+	for _, key := range others {
+		_, err = store.Get(ctx, key)
+		assert.ErrorContains(t, err, "AccessDenied", key)
+		_, err = store.Put(ctx, key, []byte("x"), object.Always)
+		assert.Error(t, err, key)
+		assert.Error(t, store.Delete(ctx, key), key)
+	}
+}

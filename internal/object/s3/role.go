@@ -63,6 +63,30 @@ func FindRole(name string) (Role, error) {
 	return Role{}, fmt.Errorf("there is no role %q: choose one of %s", name, strings.Join(names, ", "))
 }
 
+// ForProduct limits a role that works with backups to those of one product. backups is their prefix, config that product's part of
+// the published config, which a web server on the same host reads. The names of all objects can still be listed: under a condition
+// on the prefix, S3 would answer 403 for an object that does not exist.
+func (r Role) ForProduct(backups, config string) (Role, error) {
+	if r.Name == "watcher" || r.Name == "follower" {
+		return Role{}, fmt.Errorf("the role %s cannot be limited to a product: dump, restore and undelete can", r.Name)
+	}
+	var needs []Permission
+	for _, p := range r.Needs {
+		if p.Below == "" {
+			needs = append(needs, p)
+			continue
+		}
+		for _, p.Below = range []string{backups + "*", examinedPrefix + "*", DumpSelfTests + "*"} {
+			needs = append(needs, p)
+		}
+	}
+	r.Needs = append(needs, on(config, "GetObject")...)
+	return r, nil
+}
+
+// DumpSelfTests is the prefix below which dump services test a store.
+const DumpSelfTests = "selftest/dump-"
+
 // statement is one of an IAM policy (IAM user guide, "IAM JSON policy element reference").
 type statement struct {
 	Effect   string
