@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -87,7 +88,7 @@ func (c *cli) printNextCommands(ctx context.Context, product, dumpFlags string) 
 		if slices.Contains(request.Roles, journal.DumpHost) {
 			token.Token += dumpFlags
 		}
-		c.printf("\n  failoverd enroll %s\n", token.Token)
+		c.printf("\n  # %s\n  failoverd enroll %s\n", strings.Join(handout(request.Roles, product), "\n  # "), token.Token)
 	}
 	if product != "" && len(missing) > 0 {
 		c.printf("\nThen switch automatic failover on, here: failoverd mode %s auto\n", product)

@@ -113,7 +113,7 @@ func (c *cli) client() (*api.Client, error) {
 	return client, nil
 }
 
-// actor is the name of the caller for the history. With TLS the certificate's name is used instead.
+// actor is the name of the caller for the history. With TLS the certificate's name is used instead, or beside a watcher's.
 func (c *cli) actor() string {
 	user := cmp.Or(c.env("SUDO_USER"), c.env("USER"), c.env("LOGNAME"))
 	host, err := os.Hostname()

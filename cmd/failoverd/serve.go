@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -37,7 +38,9 @@ leave the flag in place: a watcher that lost its disk could found a second clust
 			if err != nil {
 				return usageError(err)
 			}
-			c.warnAboutFile(cfg.Warnings)
+			c.warnAboutFile(slices.Concat(cfg.Warnings, cfg.MySQL.Probe.Password.SpaceWarnings("mysql.probe.password"),
+				cfg.MySQL.Control.Password.SpaceWarnings("mysql.control.password"),
+				cfg.MySQL.Replication.Password.SpaceWarnings("mysql.replication.password")))
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			service, err := serve.Prepare(ctx, cfg)

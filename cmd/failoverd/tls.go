@@ -129,6 +129,11 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 				c.printf("The old pair stays valid until you revoke it:\n  failoverd tls revoke --role %s --name %s --key-id %s\n", old.Role,
 					quoted(old.Name), old.Key)
 			}
+			if with, err := c.findConnection(); err == nil && with.hasCertificate() && len(request.Products) > 0 {
+				if client, err := c.client(); err == nil { // the CA may be on a machine that reaches no watcher
+					c.warnOfUnknownProducts(cmd.Context(), client, request.Products...)
+				}
+			}
 			if browser {
 				bundle := file(request.Name + ".p12")
 				password, err := pki.ForBrowser(file("ca.crt"), cert, key, bundle)

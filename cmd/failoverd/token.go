@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,9 +47,13 @@ MySQL accounts with it, and a watcher gets the signing keys too.
 			if err != nil {
 				return err
 			}
+			if product != "" {
+				c.warnOfUnknownProducts(ctx, client, product)
+			}
 			if output != asTable {
 				return c.encode(output, token)
 			}
+			fmt.Fprintln(c.err, strings.Join(handout(parsed, product), "\n"))
 			c.println(token.Token)
 			return nil
 		}),

@@ -266,7 +266,7 @@ const LeaderlessHeader = "Failoverd-Leaderless"
 // PeersHeader has the base URL of another watcher. A watcher that cannot refer a read to a leader sends one for each that it knows.
 const PeersHeader = "Failoverd-Peer"
 
-// ActorHeader carries the caller's name for the history. It counts only without TLS, or when a watcher relays a panel user's request.
+// ActorHeader carries the caller's name for the history. It counts only without TLS, or with a watcher's certificate.
 const ActorHeader = "X-Failoverd-Actor"
 
 // ViaHeader names the tool that sent a request: "panel" or "cli". A missing header or any other value counts as "api".

@@ -133,14 +133,29 @@ func (n *Notifier) wanting(kind incident.Kind, product string) (names []string) 
 	return names
 }
 
+// warnOfUnknownProducts logs the products that a target wants to hear of and that do not exist. They may be misspelt.
+func (n *Notifier) warnOfUnknownProducts(seen incident.Seen) {
+	for _, t := range n.Targets {
+		for _, product := range t.Products {
+			if _, known := seen.Chains[product]; !known {
+				n.Logger.Warn("notify names a product that does not exist", "target", t.Name, "product", product)
+			}
+		}
+	}
+}
+
 // look keeps what this watcher sees up to date. It may take its time.
 func (n *Notifier) look(ctx context.Context, seen *atomic.Pointer[incident.Seen], wanted <-chan struct{}, looked chan<- struct{}) {
+	var once sync.Once
 	for ctx.Err() == nil {
 		began := time.Now()
 		asked, cancel := context.WithTimeout(ctx, lookEvery)
 		if status, err := n.Status(asked); err == nil && status.Leads {
 			s := seenIn(status, began)
 			seen.Store(&s)
+			if len(s.Chains) > 0 {
+				once.Do(func() { n.warnOfUnknownProducts(s) })
+			}
 			select {
 			case looked <- struct{}{}:
 			default:

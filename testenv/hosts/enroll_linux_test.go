@@ -91,7 +91,7 @@ func fromRunningChain(t *trial) {
 
 // token makes a token at db1.
 func (t *trial) token(flags string) string {
-	return t.run(t.db(1), "failoverd token create --product shop "+flags)
+	return t.run(t.db(1), "failoverd token create --product shop "+flags+" 2>/dev/null")
 }
 
 func enrollKilled(t *trial) {

@@ -28,7 +28,7 @@ func badTokens(t *trial) {
 
 	// The watcher of another installation once had the address that db1 has now.
 	t.run(t.db(4), `export $KEYS; failoverd init --yes --store "${STORE/\?/-other?}"`)
-	foreign, err := api.ParseToken(t.run(t.db(4), "failoverd token create --role database --product shop"))
+	foreign, err := api.ParseToken(t.run(t.db(4), "failoverd token create --role database --product shop 2>/dev/null"))
 	require.NoError(t, err)
 	foreign.Endpoints = []string{t.db(1).Address + ":7480"}
 

@@ -83,7 +83,11 @@ func (h *handler) forbid(w http.ResponseWriter, r *http.Request, why, help strin
 }
 
 // actor returns the caller's name for the history. It is the certificate's name, or api.ActorHeader for panel users and without TLS.
+// All who work on an enrolled watcher share its certificate, so the user of the command line stands before its name.
 func actor(r *http.Request) string {
+	if user, _, _ := strings.Cut(nameIn(r, api.ActorHeader), "@"); user != "" && via(r) == api.ViaCLI && pki.Role(r.TLS) == pki.RoleWatcher {
+		return printable.Name(user + "@" + pki.Subject(r.TLS))
+	}
 	if r.TLS != nil && !isFromPanel(r) {
 		return printable.Name(pki.Subject(r.TLS))
 	}

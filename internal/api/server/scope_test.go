@@ -218,6 +218,27 @@ func TestABoundCertificateSeesNoOtherProduct(t *testing.T) {
 		assert.Equal(t, http.StatusOK, status, line)
 		assert.Contains(t, text, "shop", line)
 	}
+	s.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "wiki", UUIDs: map[string]string{"db1": "other"}}})
+	for _, role := range []string{pki.RoleGuard, pki.RoleDump, pki.RoleFollower, pki.RoleViewer, pki.RoleOperator} {
+		host := s.caller(role, "db1", "shop") // wiki has a server of that name too
+		for _, pattern := range append(everyRoute(), "GET /v1/config", "GET /v1/events?after=0") {
+			for _, body := range []string{`{}`, `{"uuid":"other"}`} {
+				_, text := host.ask(requestOf(pattern, "shop"), body)
+				assert.NotContains(t, text, "wiki", "%s as %s", pattern, role)
+			}
+		}
+	}
+}
+
+func TestTheHistoryNamesTheUserOfAWatchersCertificate(t *testing.T) {
+	s := newSite(t)
+	for role, want := range map[string]string{pki.RoleWatcher: "alice@db2", pki.RoleOperator: "db2"} {
+		c := s.caller(role, "db2")
+		c.Actor, c.Via = "alice@elsewhere", api.ViaCLI
+		_, err := c.SetBrake(t.Context(), api.BrakeRequest{Mode: journal.BrakeOn, Reason: role})
+		require.NoError(t, err)
+		assert.Equal(t, want, s.State().Brake.Actor)
+	}
 }
 
 func TestBoundMachinesActOnlyForTheirProduct(t *testing.T) {

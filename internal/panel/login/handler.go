@@ -199,7 +199,7 @@ func (h *handler) enter(w http.ResponseWriter, r *http.Request) {
 
 // open opens a session for this browser and goes on to a page.
 func (h *handler) open(w http.ResponseWriter, r *http.Request, ask api.SessionRequest, next string) {
-	secret := rand.Text()
+	secret := ask.Used + rand.Text() // see bringsNewLink
 	ask.Session.Hash = api.HashSecret(secret)
 	session, err := h.Watchers.OpenSession(r.Context(), ask)
 	var wire *api.Error
@@ -214,6 +214,11 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, ask api.SessionRe
 	}
 	h.Logger.Info("panel session opened", "person", session.Name, "role", session.Role, "way", session.Way, "session", session.ID,
 		"issuer", session.IssuedBy, "from", r.RemoteAddr)
+	if before, known := h.recognize(r); known && before.Session != "" {
+		if err := h.Watchers.EndSession(r.Context(), before.Session); err != nil {
+			h.Logger.Warn("replaced panel session stays open", "session", before.Session, "error", err)
+		}
+	}
 	h.await(r.Context(), ask.Session.Hash)
 	setCookie(w, r, secret, session.Until)
 	http.Redirect(w, r, next, http.StatusSeeOther)
@@ -274,11 +279,18 @@ type content struct {
 }
 
 func (h *handler) page(w http.ResponseWriter, r *http.Request) {
-	if _, known := h.recognize(r); known { // by a link that was used, perhaps
+	if person, known := h.recognize(r); known && (person.Session == "" || !bringsNewLink(r)) {
 		http.Redirect(w, r, local(r.URL.Query().Get("next")), http.StatusSeeOther)
 		return
 	}
 	h.show(w, http.StatusOK, content{Link: r.URL.Query().Get("link"), Next: local(r.URL.Query().Get("next"))})
+}
+
+// bringsNewLink reports whether the request has another link than the one that opened the browser's session.
+func bringsNewLink(r *http.Request) bool {
+	link := r.URL.Query().Get("link")
+	cookie, err := r.Cookie(cookieName(r))
+	return link != "" && (err != nil || !strings.HasPrefix(cookie.Value, api.HashSecret(link)))
 }
 
 func (h *handler) show(w http.ResponseWriter, status int, c content) {

@@ -80,6 +80,8 @@ func TestALinkLetsOneBrowserIn(t *testing.T) {
 	assert.Equal(t, "/products/shop for Ada <ops> admin", text)
 	_, text = ada.get(link)
 	assert.Equal(t, "/ for Ada <ops> admin", text, "the link again, in the same browser")
+	_, text = ada.get("/login?link=another")
+	assert.Contains(t, text, "Open the panel", "a new link can replace the session")
 
 	status, text := eve.post("/login", formOf(link))
 	assert.Equal(t, http.StatusForbidden, status)

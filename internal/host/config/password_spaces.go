@@ -1,0 +1,15 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+)
+
+// SpaceWarnings returns a warning if the secret begins or ends with white space. That may be a part of it, so it is not removed.
+// key is its place in the configuration.
+func (s Secret) SpaceWarnings(key string) []error {
+	if value, err := s.Read(); err != nil || value == strings.TrimSpace(value) {
+		return nil
+	}
+	return []error{fmt.Errorf("%s begins or ends with white space, which counts as a part of it: remove it if MySQL refuses the login", key)}
+}
