@@ -510,7 +510,7 @@ func TestGrantsHavePlaceholdersForPasswords(t *testing.T) {
 	}
 	assert.NotContains(t, out, "dump")
 	_, out, _ = s.run("grants --dump --dump-user copier")
-	assert.Contains(t, out, "CREATE USER IF NOT EXISTS 'copier'@'%' IDENTIFIED BY '<password of copier>';\n")
+	assert.Contains(t, out, "CREATE USER IF NOT EXISTS 'copier'@'%' IDENTIFIED BY '<password of copier>' PASSWORD EXPIRE NEVER;\n")
 	assert.Contains(t, out, "BACKUP_ADMIN, REPLICATION_SLAVE_ADMIN, XA_RECOVER_ADMIN")
 	code, _, errs := s.run("grants --restore")
 	assert.Equal(t, exitUsage, code)
