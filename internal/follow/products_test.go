@@ -51,11 +51,9 @@ func TestAWebServerOfOneProduct(t *testing.T) {
 			} else {
 				cfg.Endpoints = nil
 			}
-			watcher, err := follow.NewSource(cfg, w.logger())
-			require.NoError(t, err)
 			w.render(1, "db1")
 			announce(w.blog(1))
-			go watcher.Run(t.Context())
+			watcher := w.watch(cfg)
 			head, err := watcher.Next(t.Context(), nil)
 			require.NoError(t, err)
 			assert.Equal(t, []string{"shop"}, slices.Collect(maps.Keys(head.Document.Products)))
