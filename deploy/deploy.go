@@ -18,6 +18,11 @@ var StopDropIn string
 //go:embed mysqld-rewind.conf
 var RewindDropIn string
 
+// LoginsDropIn is the drop-in for mysqld's unit that keeps the host's logins after a clone.
+//
+//go:embed mysqld-logins.conf
+var LoginsDropIn string
+
 // Templates has the follower's templates for the product "shop", as templates/shop.KIND.tmpl.
 //
 //go:embed templates

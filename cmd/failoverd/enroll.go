@@ -52,6 +52,11 @@ func (s *setup) run(ctx context.Context, do func(enroll.Options) ([]string, erro
 	}
 	s.options.StoreKeys = keys
 	outcome, err := do(s.options)
+	return s.report(ctx, outcome, err)
+}
+
+// report prints the outcome of a command, or explains at which step it stopped.
+func (s *setup) report(ctx context.Context, outcome []string, err error) error {
 	if failed, begun := errors.AsType[*enroll.StepError](err); begun {
 		cause := explainError(ctx, failed.Err)
 		const again = "the same command continues from here"
@@ -73,6 +78,9 @@ func (s *setup) run(ctx context.Context, do func(enroll.Options) ([]string, erro
 
 // Propose prints the plan, and asks.
 func (s *setup) Propose(ctx context.Context, plan enroll.Plan) (bool, error) {
+	for _, warning := range plan.Warnings {
+		s.say("warning: ", warning)
+	}
 	s.say("", plan.Title+":")
 	for _, step := range plan.Steps {
 		s.say("  - ", step.Text)

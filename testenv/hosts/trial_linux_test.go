@@ -267,7 +267,10 @@ func (t *trial) judge() {
 	}
 	t.awaitHealthy()
 	t.awaitWrites()
-	master := t.master()
+	t.judgeRows(t.master())
+}
+
+func (t *trial) judgeRows(master *Host) {
 	t.ledger.gate.Lock()
 	defer t.ledger.gate.Unlock()
 	writes := t.ledger.read()

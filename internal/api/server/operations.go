@@ -86,6 +86,8 @@ var operations = map[string]operation{
 		in: api.RewindRequest{}, out: api.RewindReply{}},
 	reportRestart: {about: "The guard of a database server asks for an order to restart mysqld, and has it confirmed.",
 		in: api.RestartReport{}, out: api.RestartOrder{}},
+	"POST /v1/leave": {about: "A host leaves failoverd: the products that need it go to mode observe, without semi-sync.",
+		in: api.LeaveRequest{}, out: api.LeaveReply{}},
 	"POST /v1/hand-over": {about: "A database server is about to stop: a master hands over, and an acker is replaced.",
 		in: api.HandOverRequest{}, out: api.HandOverReply{}},
 	waitGuard: {about: "The guard of a database server waits for a request to kill mysqld.",

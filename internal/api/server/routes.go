@@ -89,6 +89,7 @@ func (h *handler) routes() []route {
 		{"POST /v1/rewind", guards, leaderOnly, longTimeout, h.rewind},
 		{reportRestart, guards, leaderOnly, shortTimeout, withClusterMethod(h.Control.ReportRestart)},
 		{"POST /v1/hand-over", guards, leaderOnly, control.HandOverTimeout + shortTimeout, withClusterMethod(h.Control.HandOver)},
+		{"POST /v1/leave", guards, leaderOnly, longTimeout, withClusterMethod(h.Control.Leave)},
 		{waitGuard, guards, leaderOnly, control.GuardPoll + shortTimeout, withBody(h.pollGuard)},
 		{"GET /v1/brake", viewers, leaderFirst, shortTimeout, h.readBrake},
 		{"POST /v1/brake", people, leaderOnly, shortTimeout, withBody(h.setBrake)},

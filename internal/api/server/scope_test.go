@@ -246,7 +246,7 @@ func TestBoundMachinesActOnlyForTheirProduct(t *testing.T) {
 	s.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "shop", UUIDs: map[string]string{"db1": "of-shop"}}})
 	s.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "wiki", UUIDs: map[string]string{"db1": "of-wiki"}}})
 	guard := s.caller(pki.RoleGuard, "db1", "shop")
-	for _, route := range []string{"POST /v1/guard", "POST /v1/rewind", "POST /v1/hand-over"} {
+	for _, route := range []string{"POST /v1/guard", "POST /v1/rewind", "POST /v1/hand-over", "POST /v1/leave"} {
 		status, text := guard.ask(route, `{"uuid":"of-wiki"}`)
 		assert.Equal(t, http.StatusForbidden, status, text)
 	}

@@ -14,19 +14,27 @@ import (
 // mysqlTimeout is how long MySQL may take to start, as after a clone.
 const mysqlTimeout = 2 * time.Minute
 
+var optionDirs = []string{"/etc/mysql/mysql.conf.d", "/etc/mysql/conf.d", rpmOptionDir}
+
+// optionDir returns the directory of MySQL's option files, or "".
+func optionDir() string {
+	if at := slices.IndexFunc(optionDirs, exists); at >= 0 {
+		return optionDirs[at]
+	}
+	return ""
+}
+
 // inspect finds the server's unit and option directory, and reads its facts.
 func (d *database) inspect(ctx context.Context) (err error) {
 	at := slices.IndexFunc([]unit{"mysql", "mysqld"}, func(u unit) bool {
 		d.unit = u
 		return u.installed(ctx) && u.property(ctx, "Id") == string(u)+".service" // and is no alias
 	})
-	dirs := []string{"/etc/mysql/mysql.conf.d", "/etc/mysql/conf.d", rpmOptionDir}
-	dir := slices.IndexFunc(dirs, exists)
-	if at < 0 || dir < 0 {
-		return refusef("MySQL is not installed here: there is no unit mysql or mysqld, or none of %s", strings.Join(dirs, ", ")).
+	if at < 0 || optionDir() == "" {
+		return refusef("MySQL is not installed here: there is no unit mysql or mysqld, or none of %s", strings.Join(optionDirs, ", ")).
 			WithHelp("install the package mysql-server, and give the same command again")
 	}
-	d.optionFile = dirs[dir] + "/zz-failoverd.cnf"
+	d.optionFile = optionDir() + "/zz-failoverd.cnf"
 	for giveUp := time.Now().Add(mysqlTimeout); ; retry.Sleep(ctx, 500*time.Millisecond) {
 		before := d.unit.property(ctx, "SubState")
 		d.facts, err = d.mysql.Facts(ctx)
@@ -42,7 +50,8 @@ func (d *database) inspect(ctx context.Context) (err error) {
 				WithHelp("\"systemctl start %s\" starts it; \"journalctl -u %[1]s\" says why it stopped", d.unit)
 		case runs && (!d.grant.Known || late): // a server of the inventory may be in the midst of a clone
 			return refusef("root cannot log in to MySQL: %v", err).WithHelp("\"mysql\" must log in as root without asking, here and " +
-				"at each stop of the server: write user and password into the section [client] of ~root/.my.cnf, with mode 0600")
+				"at each stop of the server: write user and password into the section [client] of ~root/.my.cnf, with mode 0600. " +
+				"A temporary password must be changed first: run \"mysql -p\", and ALTER USER USER() IDENTIFIED BY '…'")
 		}
 		d.console.Waits("MySQL starts or stops, and does not answer yet")
 	}

@@ -18,7 +18,7 @@ const (
 	refusalTimeout = 20 * time.Second
 )
 
-// checkRootLogin sees that root can still log in. A clone has brought the master's accounts.
+// checkRootLogin sees that root can still log in. A clone has brought the master's accounts, and KeepLogins may have failed.
 func (d *database) checkRootLogin(ctx context.Context) error {
 	if _, err := d.mysql.Facts(ctx); err != nil {
 		return refusef("the server is in rotation, but root can no longer log in, so every stop would be a kill: %v", err).

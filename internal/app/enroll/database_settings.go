@@ -20,9 +20,16 @@ const (
 	rpmOptionDir  = "/etc/my.cnf.d"
 )
 
+// dropIns returns the drop-ins of mysqld's unit.
+func (d *database) dropIns() []file {
+	return []file{d.unit.dropIn("failoverd", deploy.StopDropIn), d.unit.dropIn("failoverd-rewind", deploy.RewindDropIn),
+		d.unit.dropIn("failoverd-logins", deploy.LoginsDropIn)}
+}
+
 // planUnits adds the steps that write the guard's settings and the drop-ins of mysqld's unit.
 func (d *database) planUnits(p *Plan) {
-	files := []file{d.unit.dropIn("failoverd", deploy.StopDropIn), d.unit.dropIn("failoverd-rewind", deploy.RewindDropIn)}
+	accounts := fmt.Sprintln(d.grant.Control.User, d.grant.Probe.User, d.grant.Dump.User)
+	files := append(d.dropIns(), file{accountsFile, accounts, public})
 	if dir := filepath.Clean(d.facts.Variables["datadir"]); dir != "/var/lib/mysql" {
 		files = append(files, guardUnit.dropIn("enroll", header+"[Service]\nExecStart=\nExecStart=failoverd guard --datadir "+unitWord(dir)+"\n"))
 	}
@@ -52,6 +59,11 @@ func (d *database) writeOptions(ctx context.Context, settings local.Settings) er
 	if err := (file{d.optionFile, header + advice + settings.Group(), public}).write(); err != nil {
 		return err
 	}
+	return d.checkOptions(ctx, settings)
+}
+
+// checkOptions sees that mysqld will start with these settings.
+func (d *database) checkOptions(ctx context.Context, settings local.Settings) error {
 	options, err := command(ctx, "my_print_defaults", "mysqld", "server")
 	if err != nil {
 		return err

@@ -28,7 +28,7 @@ func Enroll(ctx context.Context, token api.Token, o Options, console Console) (o
 	if len(o.Roles) == 0 {
 		o.Roles = token.Roles
 	}
-	unlock, err := lockHost(ctx)
+	unlock, err := lockFitHost(ctx)
 	if err != nil {
 		return nil, err
 	}

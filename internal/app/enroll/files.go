@@ -26,6 +26,8 @@ const (
 	watchersFile = etcDir + "/watchers"
 	// enrolledFile lists the roles that the host has finished, one a line.
 	enrolledFile = etcDir + "/enrolled"
+	// accountsFile lists the MySQL accounts that go when the host leaves, the control account first.
+	accountsFile = etcDir + "/accounts"
 
 	// serviceUser runs the watcher and the dump service.
 	serviceUser = "failoverd"

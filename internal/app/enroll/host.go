@@ -68,28 +68,45 @@ func usagef(format string, args ...any) error {
 	return &app.ConfigError{Err: fmt.Errorf(format, args...)}
 }
 
-// lockHost makes sure that root runs the only set-up on a host with the package. unlock ends that.
-func lockHost(ctx context.Context) (unlock func(), err error) {
+// lockHost makes sure that root runs the only command that changes this host. unlock ends that.
+func lockHost() (unlock func(), err error) {
 	if os.Geteuid() != 0 {
 		return nil, refusef("only root can set up a host").WithHelp("run the command with sudo")
 	}
-	dir, err := os.Open(etcDir)
-	if err != nil || !refreshTimer.installed(ctx) {
-		return nil, refusef("this host lacks systemd, or failoverd's units").WithHelp("install the package of this version: see docs/packages.md")
+	dir, err := os.Open(unitsDir)
+	if err != nil {
+		return nil, refusef("this host lacks systemd: %v", err).WithHelp("docs/manual-setup.md has the set-up without it")
 	}
 	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, errors.Join(refusef("another \"failoverd init\" or \"failoverd enroll\" runs on this host"), dir.Close())
+		return nil, errors.Join(refusef("another \"failoverd init\", \"enroll\" or \"leave\" runs on this host"), dir.Close())
 	}
 	return func() { _ = dir.Close() }, nil
 }
 
-// newHost completes the options, and checks them. watcher is a watcher's host:port, or empty before there is one.
-func newHost(o Options, product, watcher string, console Console) (*host, error) {
-	h := &host{Options: o, product: product, console: console, mysql: localServer()}
+// lockFitHost is lockHost for a host that is to run the services.
+func lockFitHost(ctx context.Context) (unlock func(), err error) {
+	if unlock, err = lockHost(); err != nil {
+		return nil, err
+	}
+	if err := checkInstalled(ctx); err != nil {
+		unlock()
+		return nil, err
+	}
+	return unlock, nil
+}
+
+// finishedRoles returns the roles that the host has from earlier enrollments.
+func finishedRoles() (roles []journal.HostRole) {
 	listed, _ := os.ReadFile(enrolledFile) // a new host has none
 	for _, role := range strings.Fields(string(listed)) {
-		h.finished = append(h.finished, journal.HostRole(role))
+		roles = append(roles, journal.HostRole(role))
 	}
+	return roles
+}
+
+// newHost completes the options, and checks them. watcher is a watcher's host:port, or empty before there is one.
+func newHost(o Options, product, watcher string, console Console) (*host, error) {
+	h := &host{Options: o, product: product, console: console, mysql: localServer(), finished: finishedRoles()}
 	for _, role := range machineRoles {
 		if cert, err := pki.Inspect(etc(role + ".crt")); err == nil {
 			h.Name = cmp.Or(h.Name, cert.Name)

@@ -52,7 +52,7 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	if err := s3.CheckURL(in.Store); err != nil {
 		return nil, usagef("--store: %w", err)
 	}
-	unlock, err := lockHost(ctx)
+	unlock, err := lockFitHost(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -172,6 +172,9 @@ func (h *host) testStore(ctx context.Context, url string) error {
 // createKeys makes whatever is missing of the installation's keys and this host's certificates.
 func (h *host) createKeys(operatorName string) error {
 	if err := (file{begunMark, "", private}).write(); err != nil {
+		return err
+	}
+	if err := mkdir(etcDir, 0o755); err != nil { // only the packages bring it
 		return err
 	}
 	caKey := etc("ca.key")

@@ -1,6 +1,7 @@
 // Package enroll sets up a host: "failoverd init" founds an installation, and "failoverd enroll" joins one with a token.
+// "failoverd leave" undoes both.
 //
-// Both look at the host, make a list of steps, show it, and run it. A step is safe to repeat, and the list is made anew from what
+// They look at the host, make a list of steps, show it, and run it. A step is safe to repeat, and the list is made anew from what
 // the host is like. So the same command again continues after any failure.
 package enroll
 
@@ -13,7 +14,9 @@ import (
 type Plan struct {
 	// Title says what the host becomes.
 	Title string
-	Steps []Step
+	// Warnings say whom the steps disturb. They are shown first.
+	Warnings []string
+	Steps    []Step
 	// Restarts is true if a step restarts MySQL.
 	Restarts bool
 	// Notes are for the person: what is left as it is, and what is left to do.
@@ -39,6 +42,10 @@ type Console interface {
 
 func (p *Plan) add(text string, do func(context.Context) error) {
 	p.Steps = append(p.Steps, Step{Text: text, do: do})
+}
+
+func (p *Plan) warn(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
 
 func (p *Plan) note(format string, args ...any) {

@@ -58,6 +58,35 @@ func (u unit) property(ctx context.Context, name string) string {
 
 func (u unit) installed(ctx context.Context) bool { return u.property(ctx, "LoadState") == "loaded" }
 
+// oldestSystemd is the first version with LoadCredential, by which the units give the services their passwords.
+const oldestSystemd = 247
+
+// checkInstalled refuses a host on which the services could not run.
+func checkInstalled(ctx context.Context) error {
+	version, _ := command(ctx, "systemctl", "--version") // without systemd no unit is installed
+	if err := checkSystemd(version); err != nil {
+		return err
+	}
+	if !refreshTimer.installed(ctx) {
+		return refusef("systemd does not run here, or lacks failoverd's units").
+			WithHelp("install the package of this version, or the tarball as docs/packages.md says")
+	}
+	if _, _, err := serviceIDs(); err != nil {
+		return refusef("%v", err)
+	}
+	return nil
+}
+
+// checkSystemd refuses a systemd that is too old. version is what "systemctl --version" prints.
+func checkSystemd(version string) error {
+	var number int
+	if _, err := fmt.Sscanf(version, "systemd %d", &number); err != nil || number >= oldestSystemd {
+		return nil
+	}
+	return refusef("this host has systemd %d, and failoverd's units need %d: they give the services their passwords by LoadCredential",
+		number, oldestSystemd).WithHelp("take Debian 11, Ubuntu 22.04, RHEL 9 or later")
+}
+
 // dropIn returns a drop-in of the service.
 func (u unit) dropIn(name, content string) file {
 	return file{fmt.Sprintf("%s/%s.service.d/%s.conf", unitsDir, u, name), content, public}
@@ -116,4 +145,9 @@ func (p *Plan) start(u unit, anew bool) {
 		}
 		return nil
 	})
+}
+
+// runs reports whether the unit is active, or about to be.
+func (u unit) runs(ctx context.Context) bool {
+	return strings.HasPrefix(u.property(ctx, "ActiveState"), "activ")
 }

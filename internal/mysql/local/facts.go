@@ -86,9 +86,7 @@ func (f Facts) Port() int {
 func (f Facts) Writable() bool { return f.Variables["read_only"] == "OFF" }
 
 // SemiSync reports whether commits wait for acknowledgements, or the server gives such.
-func (f Facts) SemiSync() bool {
-	return slices.ContainsFunc(slices.Concat(replicaAcks, masterWaits), func(name string) bool { return f.Variables[name] == "ON" })
-}
+func (f Facts) SemiSync() bool { return f.WaitsForAcks() || f.Acknowledges() }
 
 // InChain reports whether the server has a source or a replica.
 func (f Facts) InChain() bool { return f.Source != "" || f.HasReplicas }

@@ -47,6 +47,9 @@ func (s Server) run(ctx context.Context, statements []string, secrets ...string)
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("mysql: %w", ctx.Err())
 		}
+		if complaint.Len() == 0 && cmd.ProcessState.ExitCode() == 1 { // it says on standard output that a password has expired
+			complaint = out
+		}
 		return nil, fmt.Errorf("mysql: %s", cmp.Or(errorLine(complaint.String(), secrets), err.Error()))
 	}
 	var rows [][]string

@@ -1,0 +1,24 @@
+package api
+
+import "context"
+
+// LeaveRequest tells the leader that failoverd is being taken off a host.
+type LeaveRequest struct {
+	// UUID is that of the host's MySQL server. Without it the caller is a watcher that stops for good.
+	UUID   string `json:"uuid,omitempty"`
+	DryRun bool   `json:"dryRun,omitempty"`
+}
+
+// LeaveReply says what the watchers give up.
+type LeaveReply struct {
+	// Released are the products that are set to mode observe, and whose semi-sync is switched off.
+	Released []string `json:"released,omitempty"`
+	// Server is the name of the server with the UUID, and Master that of its product's master. Both are empty if no product has it.
+	Server string `json:"server,omitempty"`
+	Master string `json:"master,omitempty"`
+}
+
+// Leave asks the leader to release the products that depend on a host, and waits for the result. Asking twice is harmless.
+func (c *Client) Leave(ctx context.Context, ask LeaveRequest) (LeaveReply, error) {
+	return call[LeaveReply](ctx, c, "/v1/leave", ask, false)
+}

@@ -1,0 +1,139 @@
+package enroll
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+// LeaveOptions are what a person says about a host that leaves.
+type LeaveOptions struct {
+	// Master is the person's word that this host's MySQL server is the master, and that no other is writable.
+	Master bool
+	// CutClients stops the proxy although applications are connected.
+	CutClients bool
+}
+
+// leaving is a host from which failoverd is taken off.
+type leaving struct {
+	*host
+	LeaveOptions
+	// inUse are the files that MySQL needs.
+	inUse []string
+}
+
+// Leave undoes Enroll and Init on this host. MySQL goes on running and replicating. Its results are those of Enroll.
+func Leave(ctx context.Context, o LeaveOptions, console Console) (outcome []string, err error) {
+	unlock, err := lockHost()
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	name, _ := os.Hostname() // only texts have it
+	l := leaving{host: &host{Options: Options{Name: name}, console: console, mysql: localServer(), finished: finishedRoles()},
+		LeaveOptions: o}
+	if err := l.checkEnrolled(); err != nil {
+		return nil, err
+	}
+	hasServer := exists(etc("guard.env")) || o.Master
+	if !hasServer && !exists(enrolledFile) && !exists(stateDir) {
+		return []string{name + " is not enrolled: nothing was changed."}, nil
+	}
+	p := Plan{Title: name + " leaves failoverd"}
+	warnOfClients(ctx, &p)
+	if err := l.planLeader(ctx, &p); err != nil {
+		return nil, err
+	}
+	if hasServer {
+		if err := l.planServer(ctx, &p); err != nil {
+			return nil, err
+		}
+	}
+	l.planRemoval(ctx, &p)
+	if run, err := console.Propose(ctx, p); err != nil || !run {
+		return nil, err
+	}
+	if err := l.checkNoClients(ctx); err != nil {
+		return nil, err
+	}
+	if err := p.run(ctx, console); err != nil {
+		return nil, err
+	}
+	return append(l.outcome, name+" has left. The package can be removed."), nil
+}
+
+// checkEnrolled refuses a host with a service that a person has set up.
+func (l *leaving) checkEnrolled() error {
+	for _, service := range []struct {
+		configuration string
+		roles         []journal.HostRole
+	}{
+		{"watcher.yaml", []journal.HostRole{journal.WatcherHost}}, {"guard.env", []journal.HostRole{journal.DatabaseHost, journal.DumpHost}},
+		{"dump.yaml", []journal.HostRole{journal.DumpHost}}, {"follow.yaml", []journal.HostRole{journal.WebHost}},
+	} {
+		present, err := os.ReadFile(etc(service.configuration))
+		finished := slices.ContainsFunc(service.roles, func(role journal.HostRole) bool { return slices.Contains(l.finished, role) })
+		if err == nil && !finished && !strings.HasPrefix(string(present), header) {
+			return refusef("%s was set up with files, and leave undoes only what enroll did", etc(service.configuration)).
+				WithHelp("docs/leave.md has the steps for such a host")
+		}
+	}
+	return nil
+}
+
+// planLeader adds the step that releases all products, if this host's watcher is needed for a majority. Afterwards nobody could
+// replace an acker.
+func (l *leaving) planLeader(ctx context.Context, p *Plan) error {
+	word, err := l.tellLeader(ctx, pki.RoleWatcher, api.LeaveRequest{DryRun: true})
+	if err != nil || word == nil {
+		return err
+	}
+	text := "tell the leader that this watcher leaves"
+	if len(word.Released) > 0 {
+		text += ": " + releaseText(word.Released)
+		p.warn("The other watchers are no majority: failover ends for %s.", strings.Join(word.Released, ", "))
+	}
+	p.add(text, func(ctx context.Context) error {
+		_, err := l.tellLeader(ctx, pki.RoleWatcher, api.LeaveRequest{})
+		return err
+	})
+	return nil
+}
+
+func releaseText(products []string) string {
+	return "it sets " + strings.Join(products, ", ") + " to mode observe, and switches semi-sync off"
+}
+
+// tellLeader sends the request with the host's certificate of a role. The reply is nil if the host has no such certificate, if the
+// watchers no longer accept it, or if none leads.
+func (l *leaving) tellLeader(ctx context.Context, role string, ask api.LeaveRequest) (*api.LeaveReply, error) {
+	cert, err := pki.Inspect(etc(role + ".crt"))
+	if err != nil || time.Now().After(cert.NotAfter) || !exists(etc(role+".key")) || !exists(caFile) || !exists(watchersFile) {
+		return nil, nil
+	}
+	c, err := client(role)
+	if err != nil {
+		return nil, err
+	}
+	c.RetryFor = 5 * time.Second // an election takes less
+	waiting := time.AfterFunc(time.Second, func() { l.console.Waits("waiting for the leader among " + watchersFile) })
+	reply, err := c.Leave(ctx, ask)
+	waiting.Stop()
+	refusal, refused := errors.AsType[*api.Error](err)
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case api.IsRetryable(err), refused && refusal.Code == api.Forbidden:
+		return nil, nil
+	case errors.Is(err, api.ErrNotFound):
+		return nil, refusef("the leading watcher is of an earlier release").WithHelp("upgrade the watchers, or stop them all")
+	}
+	return &reply, err
+}

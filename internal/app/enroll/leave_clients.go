@@ -1,0 +1,119 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// socket is a line of "ss". The ends are HOST:PORT, or for a Unix socket its inode.
+type socket struct {
+	state, path, local, peer string
+	// program and pid are empty if no process of this host has it.
+	program, pid string
+}
+
+var socketOwner = regexp.MustCompile(`users:\(\("(.*?)",pid=(\d+)`)
+
+func parseSockets(listing string) (all []socket) {
+	for line := range strings.Lines(listing) {
+		var s socket
+		switch f := strings.Fields(line); {
+		case len(f) >= 6 && f[0] == "tcp":
+			s = socket{state: f[1], local: f[4], peer: f[5]}
+		case len(f) >= 8 && f[0] == "u_str":
+			s = socket{state: f[1], path: f[4], local: f[5], peer: f[7]}
+		default:
+			continue
+		}
+		if owner := socketOwner.FindStringSubmatch(line); owner != nil {
+			s.program, s.pid = owner[1], owner[2]
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// accepts reports whether an end of a TCP connection is this listening socket's.
+func (s socket) accepts(end string) bool {
+	host, port := cutPort(s.local)
+	_, other := cutPort(end)
+	return end == s.local || port == other && slices.Contains([]string{"*", "0.0.0.0", "[::]"}, host)
+}
+
+func cutPort(end string) (host, port string) {
+	at := strings.LastIndex(end, ":")
+	return end[:max(at, 0)], end[at+1:]
+}
+
+// proxyClients describes who is connected to the ports of the process with the pid. lately are the ports with connections that ended
+// within the last minute, as those of PHP do after each request.
+func proxyClients(listing, pid string) (connected, lately []string) {
+	all, count := parseSockets(listing), map[string]int{}
+	programAt := map[string]string{}
+	for _, s := range all {
+		programAt[s.local] = cmp.Or(s.program, programAt[s.local])
+	}
+	for _, port := range all {
+		if port.state != "LISTEN" || port.pid != pid {
+			continue
+		}
+		name := cmp.Or(port.path, port.local)
+		for _, s := range all {
+			switch {
+			case s.state == "ESTAB" && s.pid == pid && s.path == port.path && (s.path != "" || port.accepts(s.local)):
+				host, _ := cutPort(s.peer)
+				count[cmp.Or(programAt[s.peer], host, "a program")+" at "+name]++
+			case s.state == "TIME-WAIT" && port.path == "" && (port.accepts(s.local) || s.peer == port.local):
+				lately = append(lately, name)
+			}
+		}
+	}
+	for _, who := range slices.Sorted(maps.Keys(count)) {
+		connected = append(connected, fmt.Sprintf("%s (%d)", who, count[who]))
+	}
+	return connected, slices.Compact(lately)
+}
+
+// followerClients is proxyClients for this host's follower.
+func followerClients(ctx context.Context) (connected, lately []string, err error) {
+	pid := followUnit.property(ctx, "MainPID")
+	if pid == "" || pid == "0" {
+		return nil, nil, nil
+	}
+	listing, err := command(ctx, "ss", "--no-header", "--all", "--numeric", "--processes", "--tcp", "--unix")
+	if err != nil {
+		return nil, nil, fmt.Errorf("the proxy's clients are unknown: %w", err)
+	}
+	connected, lately = proxyClients(listing, pid)
+	return connected, lately, nil
+}
+
+// warnOfClients says in the plan who uses the proxy.
+func warnOfClients(ctx context.Context, p *Plan) {
+	switch connected, lately, err := followerClients(ctx); {
+	case err != nil:
+		p.warn("The proxy stops, and %v.", err)
+	case len(connected) > 0:
+		p.warn("These applications still use the proxy, which stops: %s.", strings.Join(connected, ", "))
+	case len(lately) > 0:
+		p.warn("The proxy stops. Nobody is connected now, but somebody was within the last minute, at %s.", strings.Join(lately, ", "))
+	}
+}
+
+// checkNoClients refuses to stop a proxy that is in use.
+func (l *leaving) checkNoClients(ctx context.Context) error {
+	const help = "give the applications the master's address, which \"failoverd status\" has. --cut-clients stops the proxy all the same"
+	switch connected, _, err := followerClients(ctx); {
+	case l.CutClients:
+	case err != nil:
+		return refusef("%v", err).WithHelp("install iproute2 for \"ss\", or " + help)
+	case len(connected) > 0:
+		return refusef("applications still use the proxy: %s", strings.Join(connected, ", ")).WithHelp(help)
+	}
+	return nil
+}

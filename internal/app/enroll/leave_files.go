@@ -1,0 +1,90 @@
+package enroll
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// enrolledFiles are the patterns of what an enrollment writes in etcDir. What a person cannot get again is not among them: ca.key, and
+// the backups' identity.txt.
+var enrolledFiles = []string{"guard.env", "watcher.yaml", "dump.yaml", "follow.yaml", "client.yaml", "accounts", "watchers", "secrets/*",
+	"watcher.crt", "watcher.key", "guard.crt", "guard.key", "dump.crt", "dump.key", "follower.crt", "follower.key", "operator.crt",
+	"operator.key", "issuer.crt", "issuer.key", "publish.key", "publish.pub", "ca.crt"}
+
+// serviceState are the patterns of what the services keep for themselves, as in packaging/deb/postrm. A store in their directories stays.
+var serviceState = []string{watcherData + "/raft.db", watcherData + "/snapshots", watcherData + "/joining", watcherData + "/disk.probe",
+	watcherData + "/bootstrap", watcherData + "-follow/config*.json", watcherData + "-follow/state.json", watcherData + "-dump/drill",
+	watcherData + "-dump/passwords-*"}
+
+// planRemoval adds the steps that stop the services for good, and remove their files.
+func (l *leaving) planRemoval(ctx context.Context, p *Plan) {
+	patterns := slices.Clone(serviceState)
+	for _, u := range []unit{refreshTimer, guardUnit, dumpUnit, followUnit, watcherUnit} {
+		patterns = append(patterns, u.dropIn("enroll", "").path)
+		if u.property(ctx, "UnitFileState") != "enabled" && !u.runs(ctx) {
+			continue
+		}
+		p.add("stop and disable "+string(u), func(ctx context.Context) error {
+			_, err := command(ctx, "systemctl", "disable", "--now", string(u))
+			return err
+		})
+	}
+	for _, name := range enrolledFiles {
+		if slices.Contains(l.inUse, etc(name)) {
+			l.outcome = append(l.outcome, "MySQL uses "+etc(name)+", so it stays. A purge of the package would delete it.")
+		} else {
+			patterns = append(patterns, etc(name))
+		}
+	}
+	p.remove(append(patterns, stateDir, enrolledFile)) // while one of the last two is there, the command continues
+	if exists(etc("identity.txt")) {
+		l.outcome = append(l.outcome, "The backups stay in their store. Save their key "+etc("identity.txt")+": a purge deletes it.")
+	}
+	if exists(etc("follow.yaml")) {
+		p.note("Files that the follower has written for applications stay, and no longer follow the master.")
+	}
+}
+
+// remove adds a step that removes what matches the patterns, in their order, and the directories of drop-ins that become empty.
+func (p *Plan) remove(patterns []string) {
+	matching := func() (paths []string) {
+		for _, pattern := range patterns {
+			found, _ := filepath.Glob(pattern) // the patterns are well-formed
+			paths = append(paths, found...)
+		}
+		return paths
+	}
+	var names []string
+	for i, paths := 0, matching(); i < len(paths); i++ {
+		name := paths[i]
+		if i > 0 && filepath.Dir(name) == filepath.Dir(paths[i-1]) {
+			name = filepath.Base(name)
+		}
+		names = append(names, name)
+	}
+	if len(names) == 0 {
+		return
+	}
+	p.add("remove "+strings.Join(names, ", "), func(ctx context.Context) error {
+		for _, path := range matching() { // a service may have written more until it stopped
+			if err := os.RemoveAll(path); err != nil {
+				return err
+			}
+			if strings.HasPrefix(path, unitsDir) {
+				_ = os.Remove(filepath.Dir(path)) // a person's drop-ins keep it
+			}
+		}
+		_, err := command(context.WithoutCancel(ctx), "systemctl", "daemon-reload")
+		return err
+	})
+}
+
+func pathsOf(files []file) (paths []string) {
+	for _, f := range files {
+		paths = append(paths, f.path)
+	}
+	return paths
+}

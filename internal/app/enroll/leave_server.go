@@ -1,0 +1,224 @@
+package enroll
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/mysql/local"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+// leftHeader begins the option file of a server that has left.
+const leftHeader = "# \"failoverd leave\" has kept these settings, which replication needs. The file is yours now.\n"
+
+// leavingServer is the MySQL server of a host that leaves.
+type leavingServer struct {
+	database
+	// insists is LeaveOptions.Master.
+	insists bool
+	// word is the leader's latest reply, or nil.
+	word *api.LeaveReply
+	// users are the accounts to drop. The control account is the first.
+	users []string
+}
+
+// staysMaster decides whether a server that leaves is to start writable. word is the leader's reply, or nil. It refuses where a wrong
+// guess could leave two servers writable, or none.
+func staysMaster(f local.Facts, word *api.LeaveReply, insists bool, name string) (bool, error) {
+	const ifMaster = "if it is the master, and no other server is writable: \"failoverd leave --master\". "
+	named, other := namedMaster(word), word != nil && word.Master != word.Server
+	switch {
+	case other && (insists || f.Writable()):
+		return false, refusef("the watchers have %s as the master, so %s must be read-only", word.Master, name).
+			WithHelp("\"failoverd status\" on a watcher says what to do")
+	case f.Source != "" && !f.Writable() && insists:
+		return false, refusef("%s replicates from %s, so it is not the master", name, f.Source).WithHelp("leave out --master")
+	case insists, named && f.Writable():
+		return true, nil
+	case !f.Writable() && f.Source == "" && !other && (named || f.HasReplicas):
+		return false, refusef("%s seems to be the master, and is read-only", name).
+			WithHelp(ifMaster + "If not, let it replicate from the master first")
+	case !f.Writable():
+		return false, nil
+	case f.Source != "":
+		return false, refusef("%s is writable, and replicates from %s", name, f.Source).
+			WithHelp(ifMaster + "If not, run SET GLOBAL super_read_only = ON first")
+	case word == nil && !f.HasReplicas:
+		return false, refusef("%s is writable, but neither a watcher nor a replica confirms that it is the master", name).
+			WithHelp(ifMaster + "If a failover has replaced it, kill mysqld with SIGKILL: it starts read-only")
+	}
+	return true, nil
+}
+
+// namedMaster reports whether the leader has said that the server is the master.
+func namedMaster(word *api.LeaveReply) bool {
+	return word != nil && word.Server != "" && word.Master == word.Server
+}
+
+// planServer adds the steps that make the host's MySQL server independent of the watchers.
+func (l *leaving) planServer(ctx context.Context, p *Plan) (err error) {
+	s := &leavingServer{database: database{host: l.host}, insists: l.Master, users: droppedUsers()}
+	if err := s.inspect(ctx); err != nil {
+		return err
+	}
+	if !exists(etc("guard.env")) && !strings.HasPrefix(s.options(), leftHeader) {
+		return refusef("--master: the MySQL server of this host has never enrolled").WithHelp("leave out --master")
+	}
+	if l.inUse, err = s.mysql.FilesInUse(ctx); err != nil {
+		return err
+	}
+	ask := api.LeaveRequest{UUID: s.facts.Variables["server_uuid"], DryRun: true}
+	if s.word, err = l.tellLeader(ctx, pki.RoleGuard, ask); err != nil {
+		return err
+	}
+	master, err := s.decide(ctx)
+	if err != nil {
+		return err
+	}
+	text := "see that no watcher can be told"
+	if s.word != nil {
+		text = "tell the leader that this server leaves"
+	}
+	if s.word != nil && len(s.word.Released) > 0 {
+		text += ": " + releaseText(s.word.Released)
+		p.warn("Failover ends for all of %s. To take out this host alone, first run \"failoverd host remove %s\" on a watcher.",
+			s.word.Released[0], s.word.Server)
+	}
+	p.add(text, func(ctx context.Context) (err error) {
+		ask.DryRun = false
+		if s.word, err = l.tellLeader(ctx, pki.RoleGuard, ask); err != nil {
+			return err
+		}
+		return s.checkStill(ctx, master)
+	})
+	if master {
+		s.planMaster(p)
+	} else {
+		s.planReplica(p)
+	}
+	logins := filepath.Dir(s.optionFile) + loginsName
+	p.remove(append(pathsOf(s.dropIns()), logins+".cnf", logins+".sql"))
+	return nil
+}
+
+// decide is staysMaster. It also refuses a master that a leader may still replace.
+func (s *leavingServer) decide(ctx context.Context) (master bool, err error) {
+	if master, err = staysMaster(s.facts, s.word, s.insists, s.Name); !master || namedMaster(s.word) {
+		return master, err
+	}
+	from, err := s.mysql.RecentClient(ctx, s.users[0])
+	if from != "" {
+		return false, refusef("a watcher at %s controls this server, and does not answer this host: it could still fail over", from).
+			WithHelp("run \"failoverd leave\" on the watchers first. If that one has just been lost, try again in a minute")
+	}
+	return true, err
+}
+
+// checkStill sees that the server has the part for which the steps were made.
+func (s *leavingServer) checkStill(ctx context.Context, master bool) (err error) {
+	if s.facts, err = s.mysql.Facts(ctx); err != nil {
+		return err
+	}
+	now, err := s.decide(ctx)
+	if err == nil && now != master {
+		return errors.New("the master has changed meanwhile")
+	}
+	return err
+}
+
+func (s *leavingServer) planMaster(p *Plan) {
+	text := "switch semi-sync off, and drop on all servers failoverd.heartbeat and the accounts " + strings.Join(s.users, ", ")
+	if !s.facts.Writable() {
+		text = "make MySQL writable, " + text
+	}
+	p.add(text, s.freeMaster)
+	p.add("let MySQL start writable, in "+s.optionFile, func(ctx context.Context) error {
+		s.outcome = append(s.outcome, s.Name+" is the master, and starts writable. Its commits wait for no replica. Backups have ended.")
+		if !namedMaster(s.word) {
+			s.outcome = append(s.outcome, "No watcher was told. Run \"failoverd leave\" on each that is left, or keep it off.")
+		}
+		return s.startAlone(ctx, local.MasterAlone())
+	})
+	p.note("The account for replication stays.")
+}
+
+// freeMaster locks the watchers out, and lets commits wait for nobody. With semi-sync off a former master would answer the commits
+// that a failover has left waiting. So without the word of the leader or of a person, the ackers must confirm this master. They then
+// also have the end of the watchers' accounts before it starts writable, and no failover can do without them.
+func (s *leavingServer) freeMaster(ctx context.Context) error {
+	if s.insists || namedMaster(s.word) {
+		if err := s.mysql.StopWaiting(ctx); err != nil {
+			return err
+		}
+	} else if s.facts.WaitsForAcks() {
+		s.console.Waits("the ackers of " + s.Name + " are to confirm a commit")
+		if err := s.mysql.ProveAcknowledged(ctx); errors.Is(err, local.ErrNotAcknowledged) {
+			return refusef("%v, so a failover may have replaced %s", err, s.Name).
+				WithHelp("if no other server is writable: \"failoverd leave --master\"")
+		} else if err != nil {
+			return err
+		}
+	}
+	if !s.facts.Writable() {
+		if err := s.mysql.Open(ctx); err != nil {
+			return err
+		}
+	}
+	if err := s.mysql.DropAccounts(ctx, s.users); err != nil {
+		return err
+	}
+	return s.mysql.StopWaiting(ctx)
+}
+
+func (s *leavingServer) planReplica(p *Plan) {
+	if s.facts.Source == "" {
+		p.warn("%s has no source, and stays read-only. If it is the master, give --master.", s.Name)
+		p.add("drop the accounts "+strings.Join(s.users, ", "), func(ctx context.Context) error {
+			return s.mysql.DropAccounts(ctx, s.users)
+		})
+	} else if s.facts.HasAccount(s.users[0]) {
+		p.note("It goes on replicating from %s. failoverd's accounts go when the master leaves.", s.facts.Source)
+	}
+	p.add("let MySQL start with read_only, and without super_read_only, in "+s.optionFile, func(ctx context.Context) error {
+		// The accounts are there until the master leaves. No watcher may be left to make this server an acker again after a restart.
+		awaited := s.facts.Source != "" && s.facts.HasAccount(s.users[0]) && s.facts.Acknowledges()
+		if awaited {
+			s.outcome = append(s.outcome, "The master may still wait for "+s.Name+", so it goes on acknowledging, also after a restart. "+
+				"Run \"failoverd leave\" at the master next.")
+		}
+		return s.startAlone(ctx, s.facts.ReplicaAlone(awaited))
+	})
+}
+
+// options returns the option file's content. An enrollment that was given up may have written none.
+func (s *leavingServer) options() string {
+	content, err := os.ReadFile(s.optionFile)
+	if err != nil {
+		return "[mysqld]\n"
+	}
+	return string(content)
+}
+
+// startAlone gives the server the settings for its next start.
+func (s *leavingServer) startAlone(ctx context.Context, settings local.Settings) error {
+	if err := (file{s.optionFile, leftHeader + settings.Replace(s.options()), public}).write(); err != nil {
+		return err
+	}
+	if err := s.checkOptions(ctx, settings); err != nil {
+		return err
+	}
+	return s.mysql.ForgetPersisted(ctx)
+}
+
+// droppedUsers returns failoverd's accounts but that for replication, the control account first.
+func droppedUsers() []string {
+	listed, _ := os.ReadFile(accountsFile) // enrollments of 0.3.0 have none
+	if users := strings.Fields(string(listed)); len(users) > 0 {
+		return users
+	}
+	return []string{"failoverd", "failoverd_probe", "failoverd_dump"}
+}

@@ -1,0 +1,53 @@
+package enroll
+
+import (
+	"context"
+	"os"
+	"os/user"
+	"strconv"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/local"
+)
+
+// loginsName is the name of the files that KeepLogins writes in MySQL's option directory. deploy/mysqld-logins.conf removes them.
+const loginsName = "/zz-failoverd-logins"
+
+// KeepLogins runs before mysqld starts. After a clone it lets that start give root and Debian's maintenance account this host's
+// passwords back. An init_file of a person's own is not displaced.
+func KeepLogins(ctx context.Context) error {
+	options, err := command(ctx, "my_print_defaults", "mysqld", "server")
+	dir, datadir := optionDir(), "/var/lib/mysql"
+	if err != nil || dir == "" {
+		return err
+	}
+	for line := range strings.Lines(options) {
+		switch name, value, _ := strings.Cut(strings.TrimSpace(line), "="); name {
+		case "--datadir":
+			datadir = value
+		case "--init-file", "--init_file":
+			return nil
+		}
+	}
+	if !exists(local.ClonedAccounts(datadir)) {
+		return nil
+	}
+	root, _ := command(ctx, "my_print_defaults", "--show", "client", "mysql") // a file that is missing has no password
+	maintenance, _ := command(ctx, "my_print_defaults", "--defaults-file=/etc/mysql/debian.cnf", "--show", "client")
+	statements := file{dir + loginsName + ".sql", local.LoginsInitFile(maintenance, root), private}
+	if statements.content == "" {
+		return nil
+	}
+	mysqld, err := user.Lookup("mysql")
+	if err != nil {
+		return err
+	}
+	if err := statements.write(); err != nil {
+		return err
+	}
+	owner, _ := strconv.Atoi(mysqld.Uid)
+	if err := os.Chown(statements.path, owner, -1); err != nil {
+		return err
+	}
+	return file{dir + loginsName + ".cnf", "[mysqld]\ninit_file = " + statements.path + "\n", public}.write()
+}

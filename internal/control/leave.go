@@ -1,0 +1,81 @@
+package control
+
+import (
+	"context"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Leave releases the products that cannot be managed without a host: that of its MySQL server, or all if its watcher is needed for a
+// majority. They stay in the inventory, so web servers keep their master. After a reply no plan of theirs is open.
+func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (api.LeaveReply, error) {
+	if err := s.watcher.Confirm(ctx); err != nil { // a deposed leader may name a former master
+		return api.LeaveReply{}, InternalError(err)
+	}
+	reply, products, err := s.dependOn(ctx, by, ask.UUID)
+	if err != nil {
+		return reply, err
+	}
+	var departures []departure
+	for _, p := range products {
+		if needsRelease(s.watcher.State(), p) {
+			departures, reply.Released = append(departures, wholeDeparture(p)), append(reply.Released, p.Chain.Product)
+		}
+	}
+	if !ask.DryRun {
+		// What a release leaves undone at a server, that server's own leave does.
+		if _, err := eachDeparture(departures, func(d departure) ([]string, error) { return s.switchSemiSyncOff(ctx, by, d) }); err != nil {
+			return reply, InternalError(err)
+		}
+	}
+	if reply.Server != "" {
+		p, err := s.Product(products[0].Chain.Product) // a failover may have ended meanwhile
+		if err != nil {
+			return reply, err
+		}
+		reply.Master = p.Chain.Master()
+	}
+	return reply, nil
+}
+
+// dependOn returns the products that depend on the server with the UUID, or without one on the calling watcher.
+func (s *Service) dependOn(ctx context.Context, by Caller, uuid string) (reply api.LeaveReply, products []*journal.Product, err error) {
+	if uuid != "" {
+		p, server, err := s.callingServer(by, uuid)
+		if p == nil {
+			return reply, nil, err
+		}
+		return api.LeaveReply{Server: server.Name}, []*journal.Product{p}, nil
+	}
+	if by.Identity.Role != pki.RoleWatcher {
+		return reply, nil, api.BadRequestf("uuid is missing: only a watcher leaves without one")
+	}
+	watchers := s.StatusFor(ctx, by, api.Filter{}).Answering()
+	others := slices.DeleteFunc(slices.Clone(watchers.Answer), func(id string) bool { return id == by.Identity.Name })
+	if len(others) > watchers.Voters()/2 {
+		return reply, nil, nil
+	}
+	state := s.watcher.State()
+	for _, name := range state.Names() {
+		products = append(products, state.Products[name])
+	}
+	return reply, products, nil
+}
+
+// needsRelease reports whether failoverd acts on the product, or has left its master waiting for acknowledgements.
+func needsRelease(state *journal.State, p *journal.Product) bool {
+	waits := p.Chain.Policy.Durability == topology.SemiSync && !p.Chain.Alone() && (p.Chain.Epoch > 1 || state.Planned(p.Chain.Product))
+	return waits || p.Chain.Mode == topology.Auto || p.Open != nil
+}
+
+func wholeDeparture(p *journal.Product) departure {
+	d := departure{product: p.Chain.Product, whole: true}
+	for _, server := range p.Chain.Servers {
+		d.servers = append(d.servers, server.Name)
+	}
+	return d
+}

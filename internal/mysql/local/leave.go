@@ -1,0 +1,146 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+)
+
+// ackTimeout is how long the ackers get to prove that they follow this server.
+const ackTimeout = 10 * time.Second
+
+// ErrNotAcknowledged says that a commit waits for an acker.
+var ErrNotAcknowledged = errors.New("a commit was not acknowledged within " + ackTimeout.String())
+
+// WaitsForAcks reports whether commits wait for acknowledgements.
+func (f Facts) WaitsForAcks() bool { return f.isOn(masterWaits) != "" }
+
+// Acknowledges reports whether the server offers acknowledgements to its source.
+func (f Facts) Acknowledges() bool { return f.isOn(replicaAcks) != "" }
+
+// isOn returns the first of the variables that is ON, or "".
+func (f Facts) isOn(names []string) string {
+	if at := slices.IndexFunc(names, func(name string) bool { return f.Variables[name] == "ON" }); at >= 0 {
+		return names[at]
+	}
+	return ""
+}
+
+// ProveAcknowledged commits a transaction that changes no data. A master that was replaced by a failover gets ErrNotAcknowledged.
+func (s Server) ProveAcknowledged(ctx context.Context) error {
+	limited, cancel := context.WithTimeout(ctx, ackTimeout)
+	defer cancel()
+	err := s.exec(limited, "SET SESSION sql_log_bin = ON", "FLUSH OPTIMIZER_COSTS")
+	if err != nil && ctx.Err() == nil && limited.Err() != nil {
+		return ErrNotAcknowledged
+	}
+	return err
+}
+
+// RecentClient returns the host from which the user has a session that was used within 70 s, or "". A leading watcher uses its
+// sessions every minute, and those of a host that lost power stay for hours.
+func (s Server) RecentClient(ctx context.Context, user string) (string, error) {
+	hosts, err := s.column(ctx, "SELECT HOST FROM information_schema.PROCESSLIST WHERE TIME < 70 AND USER = "+sqltext.String(user))
+	if len(hosts) == 0 {
+		return "", err
+	}
+	return hosts[0], nil
+}
+
+// FilesInUse returns the paths that the server's variables and its links name.
+func (s Server) FilesInUse(ctx context.Context) ([]string, error) {
+	const link = " FROM performance_schema.replication_connection_configuration"
+	return s.column(ctx, "SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_VALUE LIKE '/%'",
+		"SELECT SSL_CA_FILE"+link, "SELECT SSL_CERTIFICATE"+link, "SELECT SSL_KEY"+link)
+}
+
+// column returns the first values of the queries' rows.
+func (s Server) column(ctx context.Context, queries ...string) (values []string, err error) {
+	rows, err := s.run(ctx, queries)
+	for _, row := range rows {
+		values = append(values, row[0])
+	}
+	return values, err
+}
+
+// StopWaiting switches semi-sync off at a master. The commits that wait are answered.
+func (s Server) StopWaiting(ctx context.Context) error {
+	f, err := s.Facts(ctx)
+	if err != nil || !f.WaitsForAcks() {
+		return err
+	}
+	return s.exec(ctx, "SET GLOBAL "+f.isOn(masterWaits)+" = OFF")
+}
+
+// DropAccounts drops the users, their sessions and the database of the write probes. At a writable server that replicates.
+func (s Server) DropAccounts(ctx context.Context, users []string) error {
+	f, err := s.Facts(ctx)
+	if err != nil {
+		return err
+	}
+	drop := func(statement string) error {
+		if f.Writable() {
+			return s.exec(ctx, "SET SESSION sql_log_bin = ON", statement)
+		}
+		return s.unlogged(ctx, f, []string{statement})
+	}
+	var accounts, names []string
+	for _, user := range users {
+		accounts, names = append(accounts, conn.Grantee(conn.Account{User: user})), append(names, sqltext.String(user))
+	}
+	if err := drop("DROP USER IF EXISTS " + strings.Join(accounts, ", ")); err != nil {
+		return err
+	}
+	sessions, err := s.column(ctx, "SELECT ID FROM information_schema.PROCESSLIST WHERE USER IN ("+strings.Join(names, ", ")+")")
+	if err != nil {
+		return err
+	}
+	for _, id := range sessions {
+		_ = s.exec(ctx, "KILL "+id) // it may have ended
+	}
+	if slices.Contains(f.Databases, "failoverd") { // it has other contents
+		return nil
+	}
+	return drop("DROP DATABASE IF EXISTS failoverd")
+}
+
+// ForgetPersisted lets the option files decide whether the server starts read-only and with semi-sync.
+func (s Server) ForgetPersisted(ctx context.Context) error {
+	var statements []string
+	for _, name := range slices.Concat(closing, replicaAcks, masterWaits) {
+		statements = append(statements, "RESET PERSIST IF EXISTS "+name)
+	}
+	return s.exec(ctx, statements...)
+}
+
+// MasterAlone are the settings with which a master starts when no watcher opens it.
+func MasterAlone() Settings { return Settings{{"read_only", "OFF"}, {"super_read_only", "OFF"}} }
+
+// ReplicaAlone are the settings with which a replica starts without failoverd. They lack super_read_only, on which the scripts of
+// Debian's package hang. With acks the replica goes on acknowledging, if it does so now.
+func (f Facts) ReplicaAlone(acks bool) Settings {
+	settings := Settings{{"read_only", "ON"}}
+	if acks && f.Acknowledges() {
+		settings = append(settings, Setting{"loose_" + f.isOn(replicaAcks), "ON"})
+	}
+	return settings
+}
+
+// Replace returns an option file without its comments, in which the settings have replaced those about read-only and
+// acknowledgements.
+func (all Settings) Replace(options string) string {
+	var kept strings.Builder
+	for line := range strings.Lines(options) {
+		name, _, _ := strings.Cut(line, "=")
+		variable := Setting{Name: strings.TrimSpace(name)}.variable()
+		if !strings.HasPrefix(line, "#") && !slices.Contains(closing, variable) && !slices.Contains(replicaAcks, variable) {
+			kept.WriteString(strings.TrimSuffix(line, "\n") + "\n")
+		}
+	}
+	return kept.String() + strings.TrimPrefix(all.Group(), "[mysqld]\n")
+}

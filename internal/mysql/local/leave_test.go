@@ -1,0 +1,49 @@
+package local
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/deploy"
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
+)
+
+func TestAReplicaKeepsItsSettingsButSuperReadOnly(t *testing.T) {
+	f := Facts{Variables: map[string]string{"rpl_semi_sync_replica_enabled": "ON"}}
+	options := f.ReplicaAlone(true).Replace(deploy.MyCnf)
+	assert.Subset(t, ParseSettings(options), Settings{{"gtid_mode", "ON"}, {"read_only", "ON"},
+		{"loose_rpl_semi_sync_replica_enabled", "ON"}})
+	assert.NotContains(t, options, "super_read_only")
+	assert.Equal(t, options, f.ReplicaAlone(true).Replace(options))
+	assert.NotContains(t, f.ReplicaAlone(false).Replace(options), "rpl_semi_sync_replica_enabled")
+}
+
+func TestOnlyLoginsWithAPasswordAreKeptAfterAClone(t *testing.T) {
+	assert.Empty(t, LoginsInitFile("--user=debian-sys-maint\n--socket=/run/mysqld/mysqld.sock", ""))
+	assert.Contains(t, LoginsInitFile("--password=old\n--password=a=b"), "ALTER USER IF EXISTS 'root'@localhost IDENTIFIED BY 'a=b';\n")
+}
+
+func TestAMasterThatLeavesKeepsOnlyTheAccountForReplication(t *testing.T) {
+	_, s := unprepared(t)
+	ctx, accounts := t.Context(), mysqltest.Accounts
+	require.NoError(t, s.Apply(ctx, factsOf(t, s), Changes{Plugins: ParseSettings(deploy.MyCnf).Changes(factsOf(t, s)).Plugins}))
+	require.NoError(t, s.CreateAccounts(ctx, factsOf(t, s), accounts, mysql.CreateHeartbeatSQL))
+	require.NoError(t, s.StartReadOnly(ctx))
+	require.NoError(t, s.exec(ctx, "SET GLOBAL rpl_semi_sync_source_timeout = 1000000000, GLOBAL rpl_semi_sync_source_enabled = ON"))
+	require.ErrorIs(t, s.ProveAcknowledged(ctx), ErrNotAcknowledged)
+	for range 2 {
+		require.NoError(t, s.StopWaiting(ctx))
+		require.NoError(t, s.ProveAcknowledged(ctx))
+		require.NoError(t, s.DropAccounts(ctx, []string{accounts.Control.User, accounts.Probe.User}))
+		require.NoError(t, s.ForgetPersisted(ctx))
+	}
+	f := factsOf(t, s)
+	assert.Empty(t, f.Persisted)
+	assert.True(t, f.HasAccount(accounts.Replication.User) && !f.HasAccount(accounts.Control.User), "%v", f.Accounts)
+	files, err := s.FilesInUse(ctx)
+	require.NoError(t, err)
+	assert.Contains(t, files, f.Variables["datadir"])
+}
