@@ -7,7 +7,7 @@ server: {name: shop-4, addr: "127.0.0.1:3306"}   # the name is the inventory's
 
 # failoverd grants --dump prints the SQL that creates the account.
 mysql: {user: failoverd_dump, password: {credential: mysql}}
-# With ca: mysql-ca.pem in it the connection is TLS, and verified.
+# With ca: mysql-ca.pem in it TLS is required and verified.
 
 # The service reports to the watchers, and pauses during failovers. Without them
 # it goes on by the clock.

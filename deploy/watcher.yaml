@@ -22,7 +22,7 @@ mysql:
   replication: {user: failoverd_repl, password: {credential: replication}}
   # ca: mysql-ca.pem        # with it, connections to the servers are verified
   # verify: ca              # the name in a server's certificate may be any, as in those that mysqld makes for itself
-  # replicationTLS: true    # with it, replicas connect to their source by TLS
+  # replicationTLS: true    # with it, replicas refuse a source without TLS
   # What the rebuild of a server may take from the one it is cloned from, MiB/s.
   # clone: {dataRate: 200, networkRate: 100}
 

@@ -60,6 +60,8 @@ type Options struct {
 	Relaxed bool
 	// Disks gives each server's data directory a Disk, which can be full or stand still. It needs root on Linux.
 	Disks bool
+	// Recording gets what the proxies carry; with Network Proxied that is all TCP traffic of the servers. May be nil.
+	Recording *Recording
 	// Config has lines to append to every server's my.cnf.
 	Config []string
 	// Progress hears what takes long. May be nil.
@@ -73,14 +75,15 @@ type Chain struct {
 	Install Install
 	Servers []*Server // in the order of Options.Servers
 
-	keep    bool
-	network Network
-	links   *links
-	spaces  *namespaces // only in the Netns network
-	disks   []*Disk
-	made    []string // what Close removes
-	unlock  func()
-	cleanup []func()
+	keep      bool
+	network   Network
+	links     *links
+	recording *Recording
+	spaces    *namespaces // only in the Netns network
+	disks     []*Disk
+	made      []string // what Close removes
+	unlock    func()
+	cleanup   []func()
 }
 
 // NewChain finds or unpacks MySQL, copies the template data directory for every server, starts all of them at
@@ -100,7 +103,7 @@ func NewChain(ctx context.Context, o Options) (*Chain, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Chain{Product: o.Product, Install: in, keep: o.Keep, network: o.Network}
+	c := &Chain{Product: o.Product, Install: in, keep: o.Keep, network: o.Network, recording: o.Recording}
 	if err := c.build(ctx, o); err != nil {
 		return nil, errors.Join(fmt.Errorf("chain %s: %w", o.Product, err), c.Close())
 	}

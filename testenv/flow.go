@@ -66,9 +66,10 @@ func (p *path) pass(done <-chan struct{}) bool {
 
 // flow is one proxied connection.
 type flow struct {
-	pair   pair
-	client *net.TCPConn
-	done   chan struct{} // closed when the flow is given up
+	pair      pair
+	client    *net.TCPConn
+	done      chan struct{} // closed when the flow is given up
+	recording *Recording
 
 	mu     sync.Mutex
 	server *net.TCPConn
@@ -124,9 +125,10 @@ func (f *flow) pump(to, from *net.TCPConn, way *path) {
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		defer close(parcels)
-		buffer := make([]byte, 32<<10)
+		buffer, record := make([]byte, 32<<10), f.recording.stream()
 		for {
 			n, err := from.Read(buffer)
+			record(buffer[:n])
 			_, delay := way.state()
 			p := parcel{bytes: append([]byte(nil), buffer[:n]...), due: time.Now().Add(delay)}
 			if n > 0 || err != nil {

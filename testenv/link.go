@@ -11,8 +11,9 @@ import (
 
 // links is a network made of TCP proxies. Faults belong to paths: a path is one direction between two hosts.
 type links struct {
-	servers func() map[int]string // pid → name of every running server
-	work    sync.WaitGroup
+	servers   func() map[int]string // pid → name of every running server
+	work      sync.WaitGroup
+	recording *Recording
 
 	mu        sync.Mutex
 	targets   map[string]string // name → where it really listens
@@ -115,7 +116,7 @@ func (l *links) serve(listener net.Listener, to string, who func(net.Conn) strin
 // carry brings one connection to its target, once a packet could get there and back.
 func (l *links) carry(client *net.TCPConn, from, to string) {
 	there, back := l.path(from, to), l.path(to, from)
-	f := &flow{pair: pair{from, to}, client: client, done: make(chan struct{})}
+	f := &flow{pair: pair{from, to}, client: client, done: make(chan struct{}), recording: l.recording}
 	if !l.admit(f) {
 		f.abort()
 		return

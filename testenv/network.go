@@ -53,6 +53,7 @@ func (c *Chain) placeOnLoopback() error {
 		return err
 	}
 	c.links = newLinks(c.serverPIDs)
+	c.links.recording = c.recording
 	for i, s := range c.Servers {
 		s.Host, s.Port = hosts[i], port[i]
 		s.config.bind, s.config.port = s.Host, s.Port

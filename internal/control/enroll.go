@@ -26,6 +26,11 @@ type Installation interface {
 	Sign(public crypto.PublicKey, request pki.Request) ([]byte, error)
 	// Signed reports whether the present issuer has signed a certificate.
 	Signed(cert *x509.Certificate) bool
+	// SignMySQL and LoginKeys are those of pki.Issuer.
+	SignMySQL(public crypto.PublicKey, name, address string) ([]byte, error)
+	LoginKeys(product string) (private, public []byte, err error)
+	// VerifiesWithOtherCA reports whether the watchers would refuse a MySQL server with a certificate of this CA.
+	VerifiesWithOtherCA() bool
 	// Settings returns all settings, with their secrets.
 	Settings() api.Settings
 }

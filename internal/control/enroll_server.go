@@ -18,16 +18,13 @@ import (
 // Name, address, zone and seat are those of its enrollment, so it can add no other server.
 func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollServerRequest) (api.Admission, error) {
 	state := s.watcher.State()
-	at := slices.IndexFunc(state.Tokens, func(t journal.Token) bool {
-		return !t.Revoked && t.Host != nil && by.Identity.Key != "" && t.Host.Keys[pki.RoleGuard] == by.Identity.Key
-	})
-	if at < 0 {
-		return api.Admission{}, api.Errorf(api.Forbidden, "no valid token has enrolled this certificate").WithHelp(helpNewToken)
+	token, err := tokenOfGuard(state, by)
+	if err != nil {
+		return api.Admission{}, err
 	}
 	if ask.Port < 1 || ask.Port > 65535 {
 		return api.Admission{}, api.BadRequestf("port %d is not between 1 and 65535", ask.Port)
 	}
-	token := state.Tokens[at]
 	server := entryOf(*token.Host)
 	server.Port = ask.Port
 	if token.Host.First {
@@ -44,7 +41,7 @@ func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollSer
 		chain.Policy.WriteProbe = s.possibleWriteProbe(ctx, chain)
 	}
 	request := api.InventoryRequest{Inventory: inventory.Print([]topology.Chain{chain}), Was: inventoryOf(state)}
-	_, err := s.changeChains(ctx, by, []topology.Chain{chain}, request, func(findings []api.Finding) error {
+	_, err = s.changeChains(ctx, by, []topology.Chain{chain}, request, func(findings []api.Finding) error {
 		return refuseEnrolled(findings, chain, server.Name)
 	})
 	if err == nil {
@@ -54,6 +51,17 @@ func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollSer
 		return api.Admission{State: api.AdmissionWaiting, Text: err.Error()}, nil
 	}
 	return api.Admission{}, err
+}
+
+// tokenOfGuard returns the token with which the calling guard has enrolled.
+func tokenOfGuard(state *journal.State, by Caller) (journal.Token, error) {
+	at := slices.IndexFunc(state.Tokens, func(t journal.Token) bool {
+		return !t.Revoked && t.Host != nil && by.Identity.Key != "" && t.Host.Keys[pki.RoleGuard] == by.Identity.Key
+	})
+	if at < 0 {
+		return journal.Token{}, api.Errorf(api.Forbidden, "no valid token has enrolled this certificate").WithHelp(helpNewToken)
+	}
+	return state.Tokens[at], nil
 }
 
 // entryOf returns the inventory's entry for an enrolled host.

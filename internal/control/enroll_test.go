@@ -28,6 +28,8 @@ type installation struct{ *pki.Issuer }
 
 func (installation) CA() []byte { return []byte("the CA") }
 
+func (installation) VerifiesWithOtherCA() bool { return false }
+
 func (installation) Settings() api.Settings {
 	account := func(user string) api.Account { return api.Account{User: user, Password: "secret-mysql"} }
 	return api.Settings{Probe: account("probe"), Control: account("control"), Replication: account("repl"), Dump: account("dump"),

@@ -48,8 +48,9 @@ func LoadTLS(caPath, certPath, keyPath string) (server, client *tls.Config, err 
 		},
 	}
 	client = &tls.Config{
-		MinVersion: tls.VersionTLS13,
-		RootCAs:    authorities,
+		MinVersion:       tls.VersionTLS13,
+		RootCAs:          authorities,
+		VerifyConnection: refuseMySQL,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return pair.get()
 		},

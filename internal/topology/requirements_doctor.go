@@ -60,6 +60,13 @@ var doctorRequirements = []Requirement{
 		Why:    "every link carries all data",
 		Mend: "watcher.yaml: set mysql.replicationTLS, or mysql.ca with that file at the same path on every server; " +
 			"mode auto corrects the links"},
+	{Name: "server-tls",
+		Why:  "without TLS, passwords and rows travel in clear; clients that verify refuse an expired certificate",
+		Mend: "give the server a valid certificate, then ALTER INSTANCE RELOAD TLS"},
+	{Name: "same-keys",
+		Why: "logins that work at the master must work here after a promotion",
+		Mend: "give all servers certificates of one CA, one RSA pair and one require_secure_transport: see docs/mysql-tls.md. " +
+			"MySQL loads an RSA pair only at its start"},
 	{Name: "binlog-expiry",
 		Why:  "a delayed replica that loses its relay log fetches it again, and must be rebuilt if its source has purged that",
 		Mend: "SET PERSIST binlog_expire_logs_seconds = <more than the delay>"},

@@ -69,7 +69,7 @@ const (
 	beforeName   = 32 // bytes of a login
 	salt         = "twenty bytes of salt"
 	capabilities = mysql.CLIENT_LONG_PASSWORD | mysql.CLIENT_PROTOCOL_41 | mysql.CLIENT_TRANSACTIONS | mysql.CLIENT_SECURE_CONNECTION |
-		mysql.CLIENT_PLUGIN_AUTH | mysql.CLIENT_CONNECT_ATTRS | mysql.CLIENT_MULTI_STATEMENTS | mysql.CLIENT_MULTI_RESULTS
+		mysql.CLIENT_PLUGIN_AUTH | mysql.CLIENT_CONNECT_ATTRS | mysql.CLIENT_MULTI_STATEMENTS | mysql.CLIENT_MULTI_RESULTS | mysql.CLIENT_SSL
 )
 
 var proof = mysql.CalcNativePassword([]byte(salt), []byte(Password))
@@ -82,6 +82,9 @@ func (w *wire) login(session uint32) (user string, err error) {
 	hello = append(le.AppendUint16(hello, uint16(capabilities>>16)), byte(len(salt)+1), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0)
 	w.packet(append(hello, salt[8:]+"\x00"+mysql.AUTH_NATIVE_PASSWORD+"\x00"...)...)
 	said, err := w.next()
+	if len(said) == beforeName { // the request for TLS
+		said, err = w.encrypt()
+	}
 	if err != nil {
 		return "", err
 	}

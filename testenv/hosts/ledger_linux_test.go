@@ -33,6 +33,7 @@ const (
 // ledger is an application on db4 that inserts rows all the time, and notes what it was told of each.
 type ledger struct {
 	site *Site
+	tls  string
 	db   atomic.Pointer[sql.DB]
 	stop func()
 	busy sync.WaitGroup
@@ -43,9 +44,12 @@ type ledger struct {
 	writes []check.Write
 }
 
-func startLedger(site *Site, addr string) *ledger {
+func startLedger(site *Site, addr string) *ledger { return newLedger(site, addr, "") }
+
+// newLedger starts a ledger whose connections have this TLSConfig of the driver.
+func newLedger(site *Site, addr, tls string) *ledger {
 	ctx, stop := context.WithCancel(context.Background())
-	l := &ledger{site: site, stop: stop}
+	l := &ledger{site: site, stop: stop, tls: tls}
 	l.writeTo(addr)
 	for writer := range writers {
 		l.busy.Go(func() {
@@ -61,6 +65,7 @@ func startLedger(site *Site, addr string) *ledger {
 func (l *ledger) writeTo(addr string) {
 	config := mysql.NewConfig()
 	config.User, config.Passwd, config.Net, config.Addr, config.Logger = "shop", "shop-secret", "tcp", addr, &mysql.NopLogger{}
+	config.TLSConfig = l.tls
 	config.DialFunc = func(ctx context.Context, _, addr string) (net.Conn, error) {
 		return l.site.Subnet.Dial(ctx, "db4", addr)
 	}

@@ -69,6 +69,7 @@ var scenarios = []struct {
 
 	{"from-one-server", stock, fromOneServer},
 	{"from-running-chain", stock, fromRunningChain},
+	{"tls-required", stock, tlsRequired},
 	{"bad-tokens", stock, badTokens},
 	{"enroll-killed", stock, enrollKilled},
 	{"ansible", stock, ansibleEnrolls},

@@ -108,6 +108,8 @@ var operations = map[string]operation{
 	"DELETE /v1/tokens/{id}": {about: "Revoke a token.", out: api.Ack{}},
 	"POST /v1/enroll/ca":     {about: "The CA file that a token pins.", in: api.CARequest{}, out: api.CAReply{}},
 	"POST /v1/enroll":        {about: "Use a token: the certificates and settings of a host.", in: api.EnrollRequest{}, out: api.Grant{}},
+	mysqlKeys: {about: "The certificate and the RSA pair for the MySQL server of an enrolled host.",
+		in: api.MySQLKeysRequest{}, out: api.MySQLKeys{}},
 	enrollServer: {about: "Bring the MySQL server of an enrolled host into its product. Repeat it until the state is admitted or blocked.",
 		in: api.EnrollServerRequest{}, out: api.Admission{}},
 	refreshHost: {about: "The present watchers, and a new certificate for the caller when it is due.",

@@ -27,6 +27,7 @@ const (
 	admitServer    = "POST /v1/products/{product}/servers/{server}/admit"
 	waitGuard      = "POST /v1/guard"
 	enrollServer   = "POST /v1/enroll/server"
+	mysqlKeys      = "POST /v1/enroll/mysql-keys"
 	refreshHost    = "POST /v1/refresh"
 	reportRestart  = waitGuard + "/restart"
 )
@@ -101,6 +102,7 @@ func (h *handler) routes() []route {
 		{"DELETE /v1/tokens/{id}", people, leaderOnly, shortTimeout, h.revokeToken},
 		{"POST /v1/enroll/ca", anybody, leaderOnly, shortTimeout, withClusterMethod(h.Control.CA)},
 		{"POST /v1/enroll", anybody, leaderOnly, shortTimeout, withClusterMethod(h.Control.Enroll)},
+		{mysqlKeys, guards, leaderOnly, longTimeout, withClusterMethod(h.Control.MySQLKeys)},
 		{enrollServer, guards, leaderOnly, longTimeout, withClusterMethod(h.Control.EnrollServer)},
 		{refreshHost, machines, leaderOnly, shortTimeout, h.refresh},
 		{"POST /v1/leader", people, leaderOnly, shortTimeout, withBody(h.transfer)},

@@ -20,7 +20,7 @@ var narrowed = []string{
 	"GET " + wire.Path, reportFollower, waitFollower,
 	"GET /metrics", "GET " + discoveryPath, "GET /v1/openapi.json",
 	"POST /v1/panel/links", "GET /v1/panel/sessions", "DELETE /v1/panel/sessions/{id}",
-	"POST /v1/rewind", "POST /v1/hand-over", "POST /v1/leave", waitGuard, reportRestart, enrollServer, refreshHost,
+	"POST /v1/rewind", "POST /v1/hand-over", "POST /v1/leave", waitGuard, reportRestart, enrollServer, mysqlKeys, refreshHost,
 }
 
 // addServer names a product, but it makes the watchers log in at any address, with accounts that all products share.

@@ -38,6 +38,7 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	d.settings = local.ParseSettings(deploy.MyCnf).For(d.facts, h.Address, !d.unused())
 	d.planUnits(p)
 	d.planOrigin(p)
+	d.planKeys(p)
 	if err := d.planSettings(p); err != nil {
 		return err
 	}

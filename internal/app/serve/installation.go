@@ -17,10 +17,14 @@ type installation struct {
 	*pki.Issuer
 	ca       []byte
 	settings api.Settings
+	otherCA  bool
 }
 
 // CA returns the file ca.crt.
 func (i installation) CA() []byte { return i.ca }
+
+// VerifiesWithOtherCA reports whether mysql.ca names another file than tls.ca.
+func (i installation) VerifiesWithOtherCA() bool { return i.otherCA }
 
 // Settings returns all settings, with their secrets.
 func (i installation) Settings() api.Settings { return i.settings }
@@ -62,7 +66,7 @@ func (p *Service) readInstallation() (control.Installation, error) {
 	if err := errors.Join(failures...); err != nil {
 		return nil, fmt.Errorf("enroll: %w", err)
 	}
-	return installation{Issuer: issuer, ca: ca, settings: settings}, nil
+	return installation{Issuer: issuer, ca: ca, settings: settings, otherCA: cfg.MySQL.CA != "" && cfg.MySQL.CA != cfg.TLS.CA}, nil
 }
 
 // notShared lists the keys of the configuration that are set, and that a watcher does not get when it enrolls.

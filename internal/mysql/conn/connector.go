@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"database/sql"
 	"database/sql/driver"
 	"errors"
@@ -15,15 +16,22 @@ import (
 
 // NewConnector returns the connector for all sessions of go-sql-driver. They use TLS as Negotiate describes, except at a Unix socket.
 // config.DialFunc may be called twice for one session.
-func NewConnector(config *mysqldriver.Config) driver.Connector { return connector{config} }
+func NewConnector(config *mysqldriver.Config) driver.Connector { return connector{config: config} }
 
-type connector struct{ config *mysqldriver.Config }
+type connector struct {
+	config *mysqldriver.Config
+	// shown gets the certificates of the server. It may be nil.
+	shown *[]*x509.Certificate
+}
 
 // Connect implements driver.Connector.
 func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
 	login := func(secure *tls.Config) error {
 		config := c.config.Clone() // the driver would remember for all later sessions that one had no TLS
 		config.TLS, config.AllowFallbackToPlaintext = secure, c.config.TLS == nil
+		if c.shown != nil {
+			c.noteCertificates(config.TLS)
+		}
 		once, err := mysqldriver.NewConnector(config)
 		if err == nil {
 			cn, err = once.Connect(ctx)
@@ -36,6 +44,20 @@ func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
 		err = Negotiate(c.config.Addr, c.config.TLS, login)
 	}
 	return cn, err
+}
+
+// noteCertificates lets the next handshake with secure, which is nil for plain text, set c.shown.
+func (c connector) noteCertificates(secure *tls.Config) {
+	if secure == nil {
+		return
+	}
+	verify := secure.VerifyConnection
+	secure.VerifyConnection = func(state tls.ConnectionState) error {
+		if *c.shown = state.PeerCertificates; verify == nil {
+			return nil
+		}
+		return verify(state)
+	}
 }
 
 // Driver implements driver.Connector.

@@ -3,6 +3,7 @@ package conn
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"database/sql"
 	"database/sql/driver"
 	"errors"
@@ -18,6 +19,8 @@ type Session struct {
 	Login Login
 	// Err is why the login failed. Every method returns it.
 	Err error
+	// Certificates are those that the server has shown, its own first. There are none without TLS.
+	Certificates []*x509.Certificate
 
 	tcp     net.Conn
 	session pipeline
@@ -58,7 +61,7 @@ func Open(ctx context.Context, cfg Login, why Purpose) *Session {
 		}
 		return tcp, err
 	}
-	conn, err := NewConnector(d).Connect(context.WithoutCancel(ctx))
+	conn, err := connector{d, &s.Certificates}.Connect(context.WithoutCancel(ctx))
 	if err != nil {
 		s.Err = cmp.Or(ctx.Err(), err)
 		return s

@@ -200,6 +200,7 @@ func readServer(ctx context.Context, at position, c mysql.Credentials, by *conn.
 			return err
 		}
 		e.dropIns = readDropIns(ctx, cn)
+		e.keys = readKeys(ctx, cn, by.Certificates)
 		if e.named.unasked = by.Login.Account != c.Control; !e.named.unasked {
 			e.named = readNamedHosts(ctx, cn)
 		}

@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -31,7 +32,7 @@ func chainFindings(chain topology.Chain, examinations []Examination) []Finding {
 			out = append(out, checkEventScheduler(x.at, master, f), checkErrant(x.at, master, f))
 		}
 	}
-	out = append(out, checkBinlogExpiry(examinations)...)
+	out = slices.Concat(out, checkBinlogExpiry(examinations), checkKeys(examinations, time.Now()))
 	return slices.Concat(out, checkVersions(chain, facts), topologyFindings(chain, facts), []Finding{ackerAdvice(chain)})
 }
 

@@ -20,6 +20,7 @@ type serverState struct {
 	// heartbeat is why the probe account cannot write heartbeats, nil when it can or need not.
 	heartbeat error
 	named     namedHosts
+	keys      serverKeys
 	// tlsDrift describes how the replication link's TLS is weaker than configured. It is empty if it is not.
 	tlsDrift string
 	// tables are the databases that a server outside of rotation holds.

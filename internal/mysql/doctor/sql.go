@@ -21,6 +21,10 @@ const (
 	namedHostsSQL = `SELECT CONCAT(User, '@', Host) FROM mysql.user WHERE Host REGEXP '[a-z]' AND Host NOT LIKE '%:%' AND Host <> ` +
 		`'localhost' ORDER BY 1`
 
+	// keysSQL reads whether TLS is required, and the RSA key for logins without it. 8.0. Privilege: SELECT on performance_schema.
+	keysSQL = `SELECT @@GLOBAL.require_secure_transport, COALESCE((SELECT VARIABLE_VALUE FROM performance_schema.global_status ` +
+		`WHERE VARIABLE_NAME = 'Caching_sha2_password_rsa_public_key'), '')`
+
 	skipNameResolveSQL = `SELECT @@GLOBAL.skip_name_resolve`
 
 	// acknowledgedSQL counts the commits that semi-sync has acknowledged, with either kind of plugin. It has no row while no commit waits.

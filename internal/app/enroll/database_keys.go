@@ -1,0 +1,120 @@
+package enroll
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/google/renameio/v2"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+// The names under which mysqld finds its keys in the data directory without any setting. A clone leaves these files alone.
+const (
+	mysqlCA, mysqlCert, mysqlKey = "ca.pem", "server-cert.pem", "server-key.pem"
+	privateRSA, publicRSA        = "private_key.pem", "public_key.pem"
+	// formerSuffix is added to the name of a file that mysqld had made.
+	formerSuffix = ".before-failoverd"
+)
+
+// planKeys adds the step that replaces the keys that mysqld has made for itself. It comes before a restart, which loads the RSA pair.
+func (d *database) planKeys(p *Plan) {
+	maker, is := pki.MakerOf(d.inDataDir(mysqlCert)), d.facts.Variables
+	again := slices.Contains(d.finished, journal.DatabaseHost) || slices.Contains(d.finished, journal.DumpHost)
+	if maker == pki.ByPerson || is["ssl_ca"] != mysqlCA || is["ssl_cert"] != mysqlCert || is["ssl_key"] != mysqlKey {
+		return
+	}
+	if maker == pki.ByMySQL && d.facts.InChain() && !again { // its replicas may verify the present certificate
+		return
+	}
+	p.add("give MySQL a certificate of the installation's CA, and the RSA pair of "+d.product, d.installKeys)
+	if maker == pki.ByMySQL && !d.unused() {
+		p.note("Clients that verify MySQL's own %s need %s from now on. Those with a copy of its %s need the new one after MySQL's next start.",
+			mysqlCA, caFile, publicRSA)
+	}
+}
+
+func (d *database) inDataDir(name string) string {
+	return filepath.Join(d.facts.Variables["datadir"], name)
+}
+
+// installKeys gets the keys from the leader, writes them, and lets MySQL use the certificate for new connections.
+func (d *database) installKeys(ctx context.Context) error {
+	key, keys, err := askForKeys(ctx)
+	refusal, refused := errors.AsType[*api.Error](err)
+	if refused && (refusal.Code == api.Refused || refusal.Code == api.NotFound) || err == nil && keys.Certificate == "" {
+		d.outcome = append(d.outcome, "MySQL keeps its own keys: the watchers have another CA in mysql.ca, or run an older release.")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	ca, err := os.ReadFile(caFile)
+	if err != nil {
+		return err
+	}
+	formerCA, _ := os.ReadFile(d.inDataDir(mysqlCA)) // it may have signed certificates of clients
+	files := []file{{mysqlCA, string(pki.Bundle(ca, []byte(keys.Certificate), formerCA)), public},
+		{mysqlKey, string(key), private}, {mysqlCert, keys.Certificate, public}}
+	if is := d.facts.Variables; is["caching_sha2_password_private_key_path"] == privateRSA &&
+		is["caching_sha2_password_public_key_path"] == publicRSA {
+		files = append(files, file{privateRSA, keys.PrivateRSA, private}, file{publicRSA, keys.PublicRSA, public})
+	}
+	for _, f := range files {
+		if err := d.replaceInDataDir(f); err != nil {
+			return err
+		}
+	}
+	return d.mysql.ReloadTLS(ctx)
+}
+
+// askForKeys makes the key of the certificate, and returns it in PEM with the leader's answer.
+func askForKeys(ctx context.Context) (keyPEM []byte, keys api.MySQLKeys, err error) {
+	c, err := client(pki.RoleGuard)
+	if err != nil {
+		return nil, keys, err
+	}
+	if keyPEM, err = pki.NewKey(); err != nil {
+		return nil, keys, err
+	}
+	key, err := pki.ParseKey(keyPEM)
+	if err != nil {
+		return nil, keys, err
+	}
+	public, err := x509.MarshalPKIXPublicKey(key.Public())
+	if err == nil {
+		keys, err = c.MySQLKeys(ctx, api.MySQLKeysRequest{PublicKey: public})
+	}
+	return keyPEM, keys, err
+}
+
+// replaceInDataDir writes a file for the owner of the data directory. The first file of that name is kept.
+func (d *database) replaceInDataDir(f file) error {
+	path := d.inDataDir(f.path)
+	if err := os.Link(path, path+formerSuffix); err != nil && !errors.Is(err, fs.ErrExist) && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	dir, err := os.Stat(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	pending, err := renameio.NewPendingFile(path, renameio.WithTempDir(filepath.Dir(path)), renameio.WithStaticPermissions(f.mode))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = pending.Cleanup() }()
+	owner := dir.Sys().(*syscall.Stat_t)
+	_, err = pending.WriteString(f.content)
+	if err := errors.Join(err, pending.Chown(int(owner.Uid), int(owner.Gid))); err != nil {
+		return err
+	}
+	return pending.CloseAtomicallyReplace()
+}

@@ -1,0 +1,91 @@
+package doctor
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/x509"
+	"database/sql"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// serverKeys is what a client's login may depend on at one server.
+type serverKeys struct {
+	known bool
+	// certificates are those that the server shows, its own first. There are none without TLS.
+	certificates []*x509.Certificate
+	requiresTLS  bool
+	rsaKey       string
+}
+
+// readKeys reads the keys of a server that has shown these certificates. After an error, k.known is false.
+func readKeys(ctx context.Context, cn *sql.Conn, certificates []*x509.Certificate) (k serverKeys) {
+	k.certificates = certificates
+	k.known = cn.QueryRowContext(ctx, keysSQL).Scan(&k.requiresTLS, &k.rsaKey) == nil
+	return k
+}
+
+// authority identifies the CA at the top of the chain. Its name would not do: all CAs that one MySQL version makes have the same.
+func (k serverKeys) authority() string {
+	top := k.certificates[len(k.certificates)-1]
+	if !bytes.Equal(top.RawIssuer, top.RawSubject) {
+		return cmp.Or(string(top.AuthorityKeyId), string(top.RawIssuer))
+	}
+	return cmp.Or(string(top.SubjectKeyId), string(top.RawSubjectPublicKeyInfo))
+}
+
+// differences says how logins that work at the master would fail at this server.
+func (k serverKeys) differences(master serverKeys) (all []string) {
+	switch {
+	case len(master.certificates) == 0:
+	case len(k.certificates) == 0:
+		all = append(all, "no TLS (error 2026 for clients that require it)")
+	case k.authority() != master.authority():
+		all = append(all, "a certificate of another CA (error 2026 with VERIFY_CA)")
+	}
+	if k.rsaKey != master.rsaKey {
+		all = append(all, "another RSA key (error 1045 for clients with a copy of the key)")
+	}
+	if k.requiresTLS && !master.requiresTLS {
+		all = append(all, "require_secure_transport = ON (error 3159 without TLS)")
+	}
+	return all
+}
+
+// checkKeys checks each server's certificate, and compares the keys of each server that may be promoted with the master's.
+func checkKeys(examinations []Examination, now time.Time) (out []Finding) {
+	master := slices.IndexFunc(examinations, func(x Examination) bool { return x.at.isMaster && x.gathered.keys.known })
+	for _, x := range examinations {
+		keys := x.gathered.keys
+		if !keys.known {
+			continue
+		}
+		out = append(out, keys.checkCertificate(x.at, now))
+		if master < 0 || x.at.isMaster || x.Server.Seat == topology.Dump || x.Server.Promote == topology.PromoteNever {
+			continue
+		}
+		f := x.at.met("same-keys", "as at the master")
+		if differences := keys.differences(examinations[master].gathered.keys); len(differences) > 0 {
+			f = x.at.unmet("same-keys", "unlike the master it has "+strings.Join(differences, ", "))
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+// checkCertificate warns of a server without TLS, and from 30 days before its certificate expires.
+func (k serverKeys) checkCertificate(at position, now time.Time) Finding {
+	const name = "server-tls"
+	if len(k.certificates) == 0 {
+		return at.unmet(name, "it offers no TLS that failoverd speaks")
+	}
+	until := k.certificates[0].NotAfter
+	if until.Before(now.AddDate(0, 0, 30)) {
+		return at.unmet(name, "its certificate ends on "+until.Format(time.DateOnly))
+	}
+	return at.met(name, "its certificate is valid")
+}

@@ -1,0 +1,107 @@
+package pki
+
+import (
+	"crypto"
+	"crypto/hkdf"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+)
+
+// mysqlUnit marks the certificate of a MySQL server. It is no role, and gives no access.
+const mysqlUnit = "mysql"
+
+// SignMySQL returns the certificate of a MySQL server at address, followed by the issuer's own, in PEM form. It is valid as long as
+// the CA: MySQL's clients ask for no revocation, and a renewal that fails would lock applications out.
+func (i *Issuer) SignMySQL(public crypto.PublicKey, name, address string) (chainPEM []byte, err error) {
+	template, err := Request{Role: mysqlUnit, Name: name, Hosts: []string{address}}.template(i.cert)
+	if err != nil {
+		return nil, err
+	}
+	template.NotAfter, template.URIs, template.ExtKeyUsage = i.cert.NotAfter, nil, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	der, err := x509.CreateCertificate(rand.Reader, template, i.cert, public, i.key)
+	if err != nil {
+		return nil, fmt.Errorf("sign the certificate of %s: %w", name, err)
+	}
+	return append(encodeCertificate(der), encodeCertificate(i.cert.Raw)...), nil
+}
+
+// refuseMySQL keeps a MySQL server from posing as the watcher of its host.
+func refuseMySQL(cs tls.ConnectionState) error {
+	if len(cs.PeerCertificates) > 0 && unitOf(cs.PeerCertificates[0].Subject) == mysqlUnit {
+		return errors.New("the other end has the certificate of a MySQL server")
+	}
+	return nil
+}
+
+// LoginKeys returns the RSA pair for caching_sha2_password that all servers of a product share, in PEM form.
+// It is derived from the issuer's key, so every watcher has it and nothing stores it. The derivation must never change.
+func (i *Issuer) LoginKeys(product string) (private, public []byte, err error) {
+	const primeBytes, exponent = 128, 65537
+	secret, err := i.key.Bytes()
+	if err != nil {
+		return nil, nil, err
+	}
+	seed, err := hkdf.Key(sha256.New, secret, nil, "failoverd MySQL RSA pair of "+product, 2*primeBytes)
+	if err != nil {
+		return nil, nil, err
+	}
+	one, e := big.NewInt(1), big.NewInt(exponent)
+	key, totient := &rsa.PrivateKey{PublicKey: rsa.PublicKey{N: big.NewInt(1), E: exponent}}, big.NewInt(1)
+	for start := range slices.Chunk(seed, primeBytes) {
+		start[0] |= 0xc0 // the product has all 2048 bits
+		prime := new(big.Int).SetBytes(start)
+		for !prime.ProbablyPrime(20) || new(big.Int).Mod(prime, e).Cmp(one) == 0 {
+			prime.Add(prime, one)
+		}
+		key.Primes = append(key.Primes, prime)
+		key.N.Mul(key.N, prime)
+		totient.Mul(totient, new(big.Int).Sub(prime, one))
+	}
+	key.D = new(big.Int).ModInverse(e, totient)
+	key.Precompute()
+	der, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
+	return pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}),
+		pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}), errors.Join(err, key.Validate())
+}
+
+// Maker says who has made the certificate of a MySQL server.
+type Maker int
+
+// The makers.
+const (
+	ByPerson Maker = iota
+	ByMySQL
+	ByFailoverd
+)
+
+// MakerOf returns who has made the certificate in a file. What cannot be read is a person's.
+func MakerOf(path string) Maker {
+	switch cert, err := readCertificate(path); {
+	case err != nil:
+	case strings.HasSuffix(cert.Subject.CommonName, "_Auto_Generated_Server_Certificate"):
+		return ByMySQL
+	case unitOf(cert.Subject) == mysqlUnit && unitOf(cert.Issuer) == RoleIssuer:
+		return ByFailoverd
+	}
+	return ByPerson
+}
+
+// Bundle returns each CA that one of the PEM texts has, once.
+func Bundle(texts ...[]byte) (bundle []byte) {
+	all, _ := parseChain(slices.Concat(texts...)) // without any the bundle is empty
+	for at, cert := range all {
+		if cert.IsCA && !slices.ContainsFunc(all[:at], cert.Equal) {
+			bundle = append(bundle, encodeCertificate(cert.Raw)...)
+		}
+	}
+	return bundle
+}
