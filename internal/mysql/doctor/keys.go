@@ -79,13 +79,12 @@ func checkKeys(examinations []Examination, now time.Time) (out []Finding) {
 
 // checkCertificate warns of a server without TLS, and from 30 days before its certificate expires.
 func (k serverKeys) checkCertificate(at position, now time.Time) Finding {
-	const name = "server-tls"
 	if len(k.certificates) == 0 {
-		return at.unmet(name, "it offers no TLS that failoverd speaks")
+		return at.unmet("server-tls", "it offers no TLS that failoverd speaks")
 	}
 	until := k.certificates[0].NotAfter
 	if until.Before(now.AddDate(0, 0, 30)) {
-		return at.unmet(name, "its certificate ends on "+until.Format(time.DateOnly))
+		return at.unmet("server-tls", "its certificate ends on "+until.Format(time.DateOnly))
 	}
-	return at.met(name, "its certificate is valid")
+	return at.met("server-tls", "its certificate is valid")
 }
