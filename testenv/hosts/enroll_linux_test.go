@@ -56,6 +56,7 @@ func fromOneServer(t *trial) {
 	t.setUpAsThePageSays()
 	t.note("%s", t.setUp)
 	assert.Equal(t, process, t.run(t.db(1), mysqldProcess), "the server in use was restarted")
+	assert.NotContains(t, t.run(t.db(1), "failoverd doctor shop"), "mysqld-rewind.conf", "that drop-in is installed")
 	t.moveShop()
 
 	cloned := t.lastClone(t.db(1))

@@ -15,6 +15,8 @@ const (
 	markStop, markHandOver = "failoverd-stop", "failoverd-hand-over"
 	// markRewind says that "failoverd rewind" ran. The first drop-in set it always.
 	markRewind = "failoverd-rewind"
+	// markRewindNext says that the drop-in is installed, with what it needs. A reload of the unit sets it.
+	markRewindNext = "failoverd-rewind-next"
 	// markStop2 and markRewind2 say that the drop-in is not the first one.
 	markStop2, markRewind2 = "failoverd-stop-2", "failoverd-rewind-2"
 )
@@ -79,6 +81,8 @@ func (d dropIns) rewindFinding(at position, name string) Finding {
 		return at.met(name, notWaiting)
 	case ran && current:
 		return at.met(name, `"failoverd rewind" read the binary log and asked the watchers before mysqld started`)
+	case !current && d.has(markRewindNext):
+		return at.met(name, `the drop-in is installed: "failoverd rewind" runs before the next start`)
 	case ran:
 		return at.unmet(name, `mysqld started with an outdated drop-in, which does not tell whether "failoverd rewind" ran`)
 	case current:
