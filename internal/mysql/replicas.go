@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/failoverd/failoverd/internal/topology"
 )
+
+// DrillUUIDPrefix begins the server_uuid of a drill's server. Twelve random hexadecimal digits follow.
+const DrillUUIDPrefix = "fa110feb-d111-4000-8000-"
 
 // dumpThread is one of factsSQL. A replica introduces itself with user variables, whose names changed in 8.0.26.
 type dumpThread struct {
@@ -22,7 +26,7 @@ type dumpThread struct {
 	} `json:"set"`
 }
 
-// replicasOf reads the dump threads, and leaves out failoverd's readers. A semi-sync client is never left out.
+// replicasOf reads the dump threads, and leaves out failoverd's readers and drills. A semi-sync client is never left out.
 func replicasOf(text []byte) ([]topology.Replica, error) {
 	var threads []*dumpThread
 	if err := nameValues(text, &threads); err != nil {
@@ -34,8 +38,9 @@ func replicasOf(text []byte) ([]topology.Replica, error) {
 			continue // a hanging commit
 		}
 		flag, _ := strconv.ParseFloat(cmp.Or(t.Set.SemiSync, t.Set.OldSemiSync), 64)
-		if flag != 0 || t.Set.Ours == "" {
-			out = append(out, topology.Replica{UUID: cmp.Or(t.Set.UUID, t.Set.OldUUID), Host: t.Host, Session: t.Session, SemiSync: flag != 0})
+		uuid := cmp.Or(t.Set.UUID, t.Set.OldUUID)
+		if flag != 0 || t.Set.Ours == "" && !strings.HasPrefix(uuid, DrillUUIDPrefix) {
+			out = append(out, topology.Replica{UUID: uuid, Host: t.Host, Session: t.Session, SemiSync: flag != 0})
 		}
 	}
 	slices.SortFunc(out, func(a, b topology.Replica) int { return cmp.Compare(a.Session, b.Session) })

@@ -78,6 +78,7 @@ func TestTheNextLookShowsFiltersChannelsAndReplicas(t *testing.T) {
 
 func TestASemiSyncClientIsNeverLeftOut(t *testing.T) {
 	replicas, err := replicasOf([]byte(`[null, {"id": 9, "host": "cdc", "set": null}, {"id": 8, "set": {"failoverd_reader": "1"}},
+		{"id": 6, "host": "drill", "set": {"replica_uuid": "` + DrillUUIDPrefix + `0123456789ab"}},
 		{"id": 7, "host": "old", "set": {"failoverd_reader": "1", "slave_uuid": "u", "rpl_semi_sync_slave": "1"}}]`))
 	require.NoError(t, err)
 	assert.Equal(t, []topology.Replica{{UUID: "u", Host: "old", Session: 7, SemiSync: true}, {Host: "cdc", Session: 9}}, replicas)

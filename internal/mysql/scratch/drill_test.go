@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -46,6 +47,10 @@ func (r *rehearsed) drill() snapshot.DrillReport {
 			Dir: r.dir, Mysqld: r.path, Memory: 128 << 20, From: r.from,
 			Replication: mysql.Replication{Account: mysql.Account(testenv.Accounts.Replication)},
 			Target: func(cfg mysql.Config) (restore.Target, error) {
+				identity, _ := filepath.Glob(r.dir + "/*/server/data/auto.cnf")
+				require.Len(r.t, identity, 1)
+				uuid, _ := os.ReadFile(identity[0]) // mysqld replaces a file that it does not accept
+				assert.Contains(r.t, string(uuid), mysql.DrillUUIDPrefix)
 				target, err := load.New(cfg, load.Options{Workers: 2})
 				if err == nil && r.damage != nil {
 					return r.damage(target), nil

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"time"
@@ -71,6 +73,7 @@ func (s Scratch) start(ctx context.Context, o Options) (rehearsal, error) {
 		return rehearsal{}, err
 	}
 	o.Dir, o.Mysqld, o.Memory = filepath.Join(dir, "server"), s.Mysqld, s.Memory
+	o.uuid = fmt.Sprintf("%s%012x", mysql.DrillUUIDPrefix, rand.Uint64N(1<<48)) // so the watchers take it for no stranger
 	server, err := New(ctx, o)
 	if err != nil {
 		_ = os.RemoveAll(dir)

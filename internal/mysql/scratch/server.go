@@ -40,6 +40,7 @@ type Options struct {
 	Snapshot string
 
 	more []string // further options of mysqld
+	uuid string   // its server_uuid; empty lets mysqld choose
 }
 
 // Server is a mysqld of our own, which ends with this program.
@@ -52,6 +53,7 @@ type Server struct {
 	db      *sql.DB
 	// recovers says that the server starts on data that it may first have to recover.
 	recovers bool
+	uuid     string // as in Options
 }
 
 // account is that of the restore.
@@ -93,7 +95,7 @@ func New(ctx context.Context, o Options) (s *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s = &Server{dir: dir, in: in, account: mysql.Account{User: accountName, Password: rand.Text() + anyPolicy}}
+	s = &Server{dir: dir, in: in, uuid: o.uuid, account: mysql.Account{User: accountName, Password: rand.Text() + anyPolicy}}
 	made := s // what is returned with an error is nil
 	defer func() {
 		if err != nil {
@@ -188,6 +190,11 @@ func (s *Server) initialize(ctx context.Context) error {
 
 // start starts the server and waits until it answers.
 func (s *Server) start(ctx context.Context, options []string) error {
+	if s.uuid != "" {
+		if err := os.WriteFile(filepath.Join(s.data(), "auto.cnf"), []byte("[auto]\nserver-uuid="+s.uuid+"\n"), 0o640); err != nil {
+			return err
+		}
+	}
 	patience := starting
 	if s.recovers {
 		patience = recovering
