@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,7 +21,10 @@ func (c *cli) tlsRenewCommand() *cobra.Command {
 		Short: "Renew all certificates of this installation, or those named",
 		Long: `Makes new certificates for the same owners, roles and hosts, and puts each in the place of
 the old one. The keys stay, so only the .crt files have to be copied to their owners, and
-running programs use them without a restart. If one cannot be renewed, none is.`,
+running programs use them without a restart. If one cannot be renewed, none is.
+
+An enrolled host's certificate needs issuer.crt and issuer.key in the directory to go on
+renewing itself.`,
 		Example: `  failoverd tls renew
   failoverd tls renew w1 web1`,
 		RunE: func(_ *cobra.Command, names []string) error {
@@ -36,9 +40,17 @@ running programs use them without a restart. If one cannot be renewed, none is.`
 			if authority != "" {
 				renewal.Former = renewal.CACert
 				renewal.CACert, renewal.CAKey = filepath.Join(authority, "ca.crt"), filepath.Join(authority, "ca.key")
+			} else {
+				// Without one, the warning below names the certificates that needed it.
+				renewal.Issuer, _ = pki.LoadIssuer(renewal.CACert, filepath.Join(dir, "issuer.crt"), filepath.Join(dir, "issuer.key"))
 			}
+			selfRenewing := slices.DeleteFunc(slices.Clone(pairs), func(p pki.Pair) bool { return !renewsItself(p) })
 			if err := renewal.Renew(pairs); err != nil {
 				return err
+			}
+			for _, pair := range slices.DeleteFunc(selfRenewing, renewsItself) {
+				fmt.Fprintf(c.err, "failoverd: warning: %s no longer renews itself, because its issuer did not sign it. "+
+					"Enroll its host again with a token of \"failoverd token create\"\n", pair.Cert)
 			}
 			return c.sayRenewed(pairs, renewal)
 		},
@@ -48,6 +60,12 @@ running programs use them without a restart. If one cannot be renewed, none is.`
 	f.StringVar(&authority, "authority", "", "`directory` of a new CA that signs them from now on")
 	f.IntVar(&days, "days", 0, "how long they are valid; as long as the old ones were unless given")
 	return cmd
+}
+
+// renewsItself reports whether an issuer has signed the certificate.
+func renewsItself(pair pki.Pair) bool {
+	cert, err := pki.Inspect(pair.Cert)
+	return err == nil && cert.Issued
 }
 
 // renewable are the certificates that are named, or all in the directory that carry a role.

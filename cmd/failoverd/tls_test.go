@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"crypto/ed25519"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -49,4 +51,31 @@ func TestAnAuthorityInItsLastYearIsReplacedByTheStepsThatAreSaid(t *testing.T) {
 	_, _, err = pki.LoadTLS("ca.crt", "w1.crt", "w1.key")
 	require.NoError(t, err)
 	do("tls renew")
+}
+
+func TestRenewalKeepsAHostsCertificateRenewingItself(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, pki.CreateCA("ca.crt", "ca.key"))
+	require.NoError(t, pki.CreateIssuer("ca.crt", "ca.key", "issuer.crt", "issuer.key"))
+	require.NoError(t, pki.Issue("ca.crt", "ca.key", "root.crt", "root.key", pki.Request{Role: pki.RoleOperator, Name: "root"}))
+	issuer, err := pki.LoadIssuer("ca.crt", "issuer.crt", "issuer.key")
+	require.NoError(t, err)
+	public, _, err := ed25519.GenerateKey(nil)
+	require.NoError(t, err)
+	chain, err := issuer.Sign(public, pki.Request{Role: pki.RoleGuard, Name: "db1"})
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile("guard.crt", chain, 0o600))
+	renew := func() (warnings string) {
+		var out, errs bytes.Buffer
+		code := run(t.Context(), streams{out: &out, err: &errs, env: func(string) string { return "" }, now: time.Now}, []string{"tls", "renew"})
+		require.Equal(t, exitDone, code, &errs)
+		assert.Contains(t, out.String(), "guard.crt")
+		return errs.String()
+	}
+
+	assert.Empty(t, renew())
+	assert.True(t, renewsItself(pki.Pair{Cert: "guard.crt"}))
+	assert.False(t, renewsItself(pki.Pair{Cert: "root.crt"}))
+	require.NoError(t, os.Remove("issuer.key"))
+	assert.Contains(t, renew(), "guard.crt no longer renews itself")
 }

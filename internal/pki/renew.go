@@ -23,6 +23,9 @@ type Renewal struct {
 	// Former is the certificate of the authority that issued the old ones, when that is another.
 	Former string
 
+	// Issuer, if not nil, signs again what it has signed. The watchers renew only such certificates.
+	Issuer *Issuer
+
 	// Validity of the new ones. When zero, each is valid for as long as the old one was made for, or for a year if
 	// that ended with its authority.
 	Validity time.Duration
@@ -59,12 +62,18 @@ func (r Renewal) Renew(pairs []Pair) error {
 		if err := request.check(); err != nil {
 			return fmt.Errorf("%s: %w", pair.Cert, err)
 		}
-		if renewed[i], err = request.sign(cert.PublicKey, caCert, caKey); err != nil {
+		if r.Issuer != nil && r.Issuer.Signed(cert) {
+			renewed[i], err = r.Issuer.Sign(cert.PublicKey, request)
+		} else {
+			renewed[i], err = request.sign(cert.PublicKey, caCert, caKey)
+			renewed[i] = encodeCertificate(renewed[i])
+		}
+		if err != nil {
 			return err
 		}
 	}
 	for i, pair := range pairs {
-		if err := renameio.WriteFile(pair.Cert, encodeCertificate(renewed[i]), certMode, renameio.IgnoreUmask()); err != nil {
+		if err := renameio.WriteFile(pair.Cert, renewed[i], certMode, renameio.IgnoreUmask()); err != nil {
 			return fmt.Errorf("write certificate: %w", err)
 		}
 	}
