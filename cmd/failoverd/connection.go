@@ -20,6 +20,7 @@ type connection struct {
 }
 
 // findConnection takes each value from its flag, else from its variable, else from the client file.
+// An enrolled host that has none of these uses the certificate of one of its services.
 func (c *cli) findConnection() (connection, error) {
 	with := c.connection.or(connection{ca: c.env("FAILOVERD_CA"), cert: c.env("FAILOVERD_CERT"), key: c.env("FAILOVERD_KEY"),
 		endpoints: splitEndpoints(c.env("FAILOVERD_ENDPOINTS"))})
@@ -33,6 +34,8 @@ func (c *cli) findConnection() (connection, error) {
 		default:
 			return connection{}, unreadable(err)
 		}
+	} else if len(with.endpoints) == 0 && with.ca+with.cert+with.key == "" {
+		with = c.hostConnection()
 	}
 	return with.or(connection{endpoints: []string{api.DefaultListen}}), nil
 }

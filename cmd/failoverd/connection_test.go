@@ -54,5 +54,16 @@ func TestWhereTheConnectionComesFrom(t *testing.T) {
 			assert.Equal(t, c.want, got, name)
 		}
 	}
+
+	enrolled := cli{streams: streams{env: func(string) string { return "" }, systemClient: in("host/client.yaml")}}
+	require.NoError(t, os.Mkdir(in("host"), 0o700))
+	require.NoError(t, os.WriteFile(in("host/watchers"), nil, 0o600))
+	for _, role := range []string{"follower", "guard", "dump"} { // each may do more than the one before
+		require.NoError(t, os.WriteFile(in("host/"+role+".crt"), nil, 0o600))
+		got, err := enrolled.findConnection()
+		require.NoError(t, err)
+		pair := in("host/" + role)
+		assert.Equal(t, connection{[]string{in("host/watchers")}, in("host/ca.crt"), pair + ".crt", pair + ".key"}, got)
+	}
 	assert.Contains(t, explainError(t.Context(), unreadable(&fs.PathError{Err: fs.ErrPermission})).hint, "sudo")
 }

@@ -20,6 +20,8 @@ import (
 type repositoryFlags struct {
 	config, identity string
 	stores           []string
+	// orWatchers lets a watcher's host without the product's dump service use the watchers' store.
+	orWatchers bool
 }
 
 // defaultDumpConfig is where the packages of a dump machine put it.
@@ -70,11 +72,16 @@ func (c *cli) repositoryOf(ctx context.Context, d repositoryFlags, product strin
 	}
 	path := cmp.Or(d.config, c.env("FAILOVERD_DUMP_CONFIG"), defaultDumpConfig)
 	cfg, err := config.LoadDump(path)
+	watcher, watches := c.enrolledFile("watcher.yaml")
 	switch {
+	case d.orWatchers && watches && d.config == "" && path == defaultDumpConfig &&
+		(errors.Is(err, fs.ErrNotExist) || err == nil && cfg.Product != product):
+		repository, err := c.watchersRepository(ctx, watcher, product, d.identity)
+		return repository, nil, err
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil, &exitError{code: exitUsage, message: err.Error(), cause: err,
-			hint: "--config names a dump service's configuration, --store s3://BUCKET/PREFIX or file:///DIR a store; " +
-				"both work on any machine that reaches the store"}
+			hint: "run the command on the dump server; \"backup ls\" also works on an enrolled watcher. Elsewhere, " +
+				"--config names a dump service's configuration, --store s3://BUCKET/PREFIX or file:///DIR a store"}
 	case err != nil:
 		return nil, nil, usageError(err)
 	case cfg.Product != product:

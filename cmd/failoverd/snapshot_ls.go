@@ -18,7 +18,7 @@ import (
 
 func (c *cli) snapshotLsCommand() *cobra.Command {
 	var output format
-	var from repositoryFlags
+	from := repositoryFlags{orWatchers: true}
 	cmd := &cobra.Command{
 		Use:   "ls PRODUCT",
 		Short: "List the snapshots in the stores",

@@ -27,7 +27,9 @@ var (
 	dumpServices = access{[]string{pki.RoleDump}}
 	guards       = access{[]string{pki.RoleGuard, pki.RoleOperator, pki.RoleWatcher}}
 	machines     = access{[]string{pki.RoleWatcher, pki.RoleGuard, pki.RoleDump, pki.RoleFollower}}
-	drillRunners = access{[]string{pki.RoleDump, pki.RoleOperator, pki.RoleWatcher}} // a person may drill, too
+	backupMakers = access{[]string{pki.RoleDump, pki.RoleOperator, pki.RoleWatcher}}
+	// statusReaders include the dump service, which has its product's data anyway.
+	statusReaders = access{[]string{pki.RoleOperator, pki.RoleViewer, pki.RoleWatcher, pki.RoleDump}}
 )
 
 // authorize wraps next with the access check. With TLS, the caller's certificate must not be revoked, its role must be one
@@ -68,6 +70,9 @@ func (a access) check(caller pki.Identity, r *http.Request) *api.Error {
 		return api.Errorf(api.Forbidden, "the certificate has no role that its CA may give").WithHelp("make one with \"failoverd tls cert\"")
 	case caller.Role == "":
 		return api.Errorf(api.Forbidden, "no certificate was shown").WithHelp("give --cert and --key")
+	case !slices.Contains(a.roles, caller.Role) && !pki.IsPerson(caller.Role) && slices.Contains(a.roles, pki.RoleWatcher):
+		return api.Errorf(api.Forbidden, "the role %s may not do this", caller.Role).
+			WithHelp("run the command as root on a watcher. It takes the role %s: \"failoverd tls cert --role\"", strings.Join(a.roles, " or "))
 	case !slices.Contains(a.roles, caller.Role):
 		return api.Errorf(api.Forbidden, "the role %s may not do this", caller.Role).
 			WithHelp("it takes the role %s: \"failoverd tls cert --role\"", strings.Join(a.roles, " or "))

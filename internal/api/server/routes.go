@@ -54,7 +54,7 @@ const (
 // routes returns all JSON routes.
 func (h *handler) routes() []route {
 	return append([]route{
-		{"GET /v1/status", viewers, leaderFirst, shortTimeout, h.status},
+		{"GET /v1/status", statusReaders, leaderFirst, shortTimeout, h.status},
 		{"GET /v1/history", viewers, leaderFirst, shortTimeout, h.history},
 		{"GET /v1/plans/{id}", viewers, leaderFirst, publish.MaxWait + shortTimeout, h.plan},
 		{"GET /v1/config/versions", viewers, here, shortTimeout, h.versions},
@@ -83,10 +83,10 @@ func (h *handler) routes() []route {
 		{"GET /v1/products/{product}/verify", viewers, leaderOnly, shortTimeout, h.readVerify},
 		{"POST /v1/products/{product}/verify", people, leaderOnly, shortTimeout, withProductMethod(h.Control.StartVerify)},
 		{"DELETE /v1/products/{product}/verify", people, leaderOnly, shortTimeout, h.cancelVerify},
-		{"POST /v1/products/{product}/snapshot", people, leaderOnly, shortTimeout, withBody(h.requestSnapshot)},
+		{"POST /v1/products/{product}/snapshot", backupMakers, leaderOnly, shortTimeout, withBody(h.requestSnapshot)},
 		{reportBackups, dumpServices, leaderOnly, shortTimeout, withBody(h.reportBackups)},
 		{reportRestore, dumpServices, leaderOnly, shortTimeout, withBody(h.reportRestore)},
-		{"POST /v1/products/{product}/copies/event", drillRunners, leaderOnly, shortTimeout, withAck(h.Control.RecordBackupEvent)},
+		{"POST /v1/products/{product}/copies/event", backupMakers, leaderOnly, shortTimeout, withAck(h.Control.RecordBackupEvent)},
 		{"POST /v1/rewind", guards, leaderOnly, longTimeout, h.rewind},
 		{reportRestart, guards, leaderOnly, shortTimeout, withClusterMethod(h.Control.ReportRestart)},
 		{"POST /v1/hand-over", guards, leaderOnly, control.HandOverTimeout + shortTimeout, withClusterMethod(h.Control.HandOver)},

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/failoverd/failoverd/internal/app/dump"
+	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// enrolledFile returns the path of a file beside the machine's client file, and whether the host has enrolled and has that file.
+func (c *cli) enrolledFile(name string) (path string, has bool) {
+	dir := filepath.Dir(c.systemClient)
+	path = filepath.Join(dir, name)
+	_, noList := os.Stat(filepath.Join(dir, "watchers"))
+	_, noFile := os.Stat(path)
+	return path, c.systemClient != "" && noList == nil && noFile == nil
+}
+
+// hostConnection returns the connection of an enrolled host's service, of the one that may do most. It is zero on any other host.
+func (c *cli) hostConnection() connection {
+	for _, role := range []string{pki.RoleDump, pki.RoleGuard, pki.RoleFollower} {
+		if cert, has := c.enrolledFile(role + ".crt"); has {
+			beside := func(name string) string { return filepath.Join(filepath.Dir(cert), name) }
+			return connection{[]string{beside("watchers")}, beside("ca.crt"), cert, beside(role + ".key")}
+		}
+	}
+	return connection{}
+}
+
+// watchersRepository opens a product's backups with the keys of the watcher whose configuration is at path.
+func (c *cli) watchersRepository(ctx context.Context, path, product, identity string) (*snapshot.Repository, error) {
+	watcher, err := config.Load(path)
+	if err != nil {
+		return nil, usageError(err)
+	}
+	repository, err := dump.OpenRepository(ctx, config.Dump{Product: product, Encryption: config.Encryption{Identity: identity},
+		Stores: []config.DumpStore{{Name: "store", URL: watcher.Store, S3: watcher.S3}}})
+	if errors.Is(err, os.ErrPermission) {
+		return nil, exitf(exitUsage, "%v", err).withHint("run the command with sudo")
+	} else if err != nil {
+		return nil, err
+	}
+	if address, err := snapshot.ReadAddress(ctx, repository.Places[0].Store, product); err == nil && address.URL != watcher.Store {
+		return nil, exitf(exitUsage, "the backups of %s are in %s, not in the watchers' store", product, address.URL).
+			withHint("run the command on the dump server, or give --store with keys for that store")
+	}
+	fmt.Fprintln(c.err, "note: this is the watchers' store. The dump server also lists any further stores")
+	return repository, nil
+}
