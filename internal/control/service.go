@@ -35,6 +35,7 @@ type Service struct {
 	trends       trends
 	activity     *memo.Cache[topology.Activity]
 	readActivity ActivityFunc
+	readClients  ClientsFunc
 
 	// inventoryMu is held from the last read of the inventory until its change is in the journal.
 	inventoryMu sync.Mutex
@@ -60,6 +61,8 @@ type Config struct {
 	Doctor Doctor
 	// Activity, if set, adds long statements to the details of a server.
 	Activity ActivityFunc
+	// Clients, if set, lets the dry run of a switchover name the clients that would be left behind.
+	Clients ClientsFunc
 	// Verifier is needed for data comparisons.
 	Verifier *verify.Service
 	// Installation is needed for tokens and enrollments; nil when the watcher has no issuer.
@@ -78,7 +81,7 @@ func New(w Watcher, cfg Config) *Service {
 		Stops: newStops(cfg.Clock), Announcements: newAnnouncements(cfg.Clock), watcher: w, clock: cfg.Clock, keepLog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, publishable: cfg.Publishable,
 		members: cfg.Members, authorities: cfg.Authorities, installation: cfg.Installation,
-		activity: newActivityCache(), readActivity: cfg.Activity}
+		activity: newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients}
 }
 
 // Watcher gives a Service access to the journal and to the status probes of its watcher.

@@ -12,12 +12,16 @@ import (
 )
 
 // Switchover starts a plan that moves the master role to another server, or schedules it for ask.At. With ask.DryRun it only previews.
-func (s *Service) Switchover(ctx context.Context, by Caller, product string, ask api.SwitchoverRequest) (api.PlanReply, error) {
-	if !ask.At.IsZero() {
-		return s.scheduleSwitchover(ctx, by, product, ask)
+func (s *Service) Switchover(ctx context.Context, by Caller, product string, ask api.SwitchoverRequest) (reply api.PlanReply, err error) {
+	if ask.At.IsZero() {
+		reply, err = s.runRequest(ctx, by, product, switchoverRequest(ask, by.Actor, by.reason(ask.Reason)))
+	} else {
+		reply, err = s.scheduleSwitchover(ctx, by, product, ask)
 	}
-	reason := by.reason(ask.Reason)
-	return s.runRequest(ctx, by, product, switchoverRequest(ask, by.Actor, reason))
+	if err == nil && ask.DryRun {
+		reply.Notes = append(reply.Notes, s.clientNotes(ctx, product)...)
+	}
+	return reply, err
 }
 
 func switchoverRequest(ask api.SwitchoverRequest, actor, reason string) planRequest {

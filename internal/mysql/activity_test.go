@@ -59,6 +59,11 @@ func TestLongSessionsAreReadWithoutTheirLiterals(t *testing.T) {
 	idle := begin("BEGIN", "SELECT 'secret' FROM mysql.db FOR SHARE")
 	begin("DO 1")
 
+	clients, err := ReadClients(ctx, login)
+	require.NoError(t, err)
+	require.Len(t, clients, 1, "neither the replica nor failoverd is a client")
+	assert.GreaterOrEqual(t, clients[0].Sessions, 5)
+
 	var read topology.Activity
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		var err error

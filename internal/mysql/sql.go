@@ -246,6 +246,11 @@ WHERE a.CHANNEL_NAME = ''`
  LEFT JOIN performance_schema.session_connect_attrs a ON a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = 'program_name'
  WHERE t.TYPE = 'FOREGROUND' AND t.PROCESSLIST_ID IS NOT NULL AND t.PROCESSLIST_COMMAND NOT IN ('Daemon', 'Connect', 'clone') AND t.PROCESSLIST_COMMAND NOT LIKE 'Binlog Dump%'
  AND NOT ` + applies + ` AND NOT a.ATTR_VALUE <=> 'failoverd'`
+	// clientHostsSQL counts those by user and host. A server without skip_name_resolve has the address in its host cache. 8.0.
+	clientHostsSQL = `SELECT user, COALESCE((SELECT MIN(h.IP) FROM performance_schema.host_cache h WHERE h.HOST = c.host), c.host), sessions
+ FROM (SELECT PROCESSLIST_USER user, PROCESSLIST_HOST host, COUNT(*) sessions FROM performance_schema.threads
+  WHERE PROCESSLIST_USER IS NOT NULL AND PROCESSLIST_HOST IS NOT NULL AND PROCESSLIST_ID IN (` + clientsSQL + `) GROUP BY 1, 2) c
+ ORDER BY sessions DESC, 1, 2`
 
 	// The limit of connections; see secondSession. 8.0. Privilege: SYSTEM_VARIABLES_ADMIN.
 	maxConnectionsSQL    = `SELECT @@GLOBAL.max_connections`

@@ -103,7 +103,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
 	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: saver.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable, Members: b, Authorities: p.authorities,
-		Installation: p.installation, Activity: p.readActivity})
+		Installation: p.installation, Activity: p.readActivity, Clients: p.readClients})
 	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)
 	go w.EndAbandonedThrottles(ctx, node.HearsLeader)
 	go requests.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })
@@ -151,6 +151,11 @@ func (p *Service) mysqlConfig(s topology.Server, account mysql.Account) mysql.Co
 // readActivity reads the long statements and transactions of a server with the probe account.
 func (p *Service) readActivity(ctx context.Context, s topology.Server, long time.Duration) (topology.Activity, error) {
 	return mysql.ReadActivity(ctx, p.mysqlConfig(s, p.credentials.Probe).Login(), long)
+}
+
+// readClients reads who is connected to a server with the probe account.
+func (p *Service) readClients(ctx context.Context, s topology.Server) ([]topology.Clients, error) {
+	return mysql.ReadClients(ctx, p.mysqlConfig(s, p.credentials.Probe).Login())
 }
 
 // initialPeers returns the watchers of the configuration as the members of a new Raft cluster.

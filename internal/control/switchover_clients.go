@@ -1,0 +1,70 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// ClientsFunc reads who is connected to a server.
+type ClientsFunc func(ctx context.Context, server topology.Server) ([]topology.Clients, error)
+
+const (
+	// clientsTimeout keeps a master that is slow to answer from holding up its switchover.
+	clientsTimeout = 2 * time.Second
+	// maxNamedClients is how many pairs of user and host a note names.
+	maxNamedClients = 10
+)
+
+// clientNotes says which clients of the master a switchover would leave behind.
+func (s *Service) clientNotes(ctx context.Context, product string) []string {
+	p, err := s.Product(product)
+	if err != nil || s.readClients == nil {
+		return nil
+	}
+	master, _ := p.Chain.At(topology.Master)
+	ctx, cancel := context.WithTimeout(ctx, clientsTimeout)
+	defer cancel()
+	clients, err := s.readClients(ctx, master)
+	if err != nil {
+		return []string{fmt.Sprintf("it is unknown which clients would be left behind at %s: %v", master.Name, err)}
+	}
+	return judgeClients(master.Name, clients, s.WebServers.List(product, true, s.clock.Now()))
+}
+
+// judgeClients sorts clients by whether their host runs a follower. The server sees no difference between a follower's proxy and
+// an application beside it.
+func judgeClients(master string, clients []topology.Clients, followers api.Followers) (notes []string) {
+	var behind, unknown, beside []string
+	for _, c := range clients {
+		text := fmt.Sprintf("%s@%s (%d)", printable.Name(c.User), printable.Name(c.Host), c.Sessions)
+		switch {
+		case slices.ContainsFunc(followers.Followers, func(f api.Follower) bool { return f.Host == c.Host && !f.Away }):
+			beside = append(beside, text)
+		case c.Host == "localhost", followers.Complete && net.ParseIP(c.Host) != nil:
+			behind = append(behind, text)
+		default: // only its name is known, or its follower has not reported to a new leader yet
+			unknown = append(unknown, text)
+		}
+	}
+	say := func(format string, list []string) {
+		if more := len(list) - maxNamedClients; more > 0 {
+			list = append(list[:maxNamedClients], fmt.Sprintf("and %d more", more))
+		}
+		if len(list) > 0 {
+			notes = append(notes, fmt.Sprintf(format, master, strings.Join(list, ", ")))
+		}
+	}
+	say("these clients of %s come from no follower's host: %s. Unless a load balancer, a virtual IP or DNS moves them, they are left "+
+		"behind, and their writes fail with error 1290", behind)
+	say("it is unknown whether these clients of %s come from a follower's host: %s", unknown)
+	say("these clients of %s come from a follower's host, and move if they use its proxy or its files: %s", beside)
+	return notes
+}
