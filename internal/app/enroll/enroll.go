@@ -141,6 +141,9 @@ func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	if err != nil {
 		return p, err
 	}
+	if err := e.checkStoreIsShared(&grant, e.token.Pin); err != nil {
+		return p, err
+	}
 	files := []file{{caFile, e.ca, public}, watchersList(grant.Watchers)}
 	for _, role := range api.CertificateRoles(e.Roles) {
 		if err := e.checkSameOwner(role); err != nil {

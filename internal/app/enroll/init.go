@@ -132,6 +132,7 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 		p.write(watchersList(self))
 	}
 	changed := h.configureWatcher(&p, settings, self, operator)
+	p.planStoreMark(in.Store)
 	if !exists(foundedMark) {
 		p.add("let the watcher found the cluster", func(context.Context) error { return serve.MarkFirstStart(watcherData) })
 	}

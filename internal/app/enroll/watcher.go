@@ -109,7 +109,6 @@ func (p *Plan) storeDirectory(u unit, store string) []file {
 			return os.Chown(dir, owner, group)
 		})
 	}
-	p.note("The store is the directory %s. It must be one shared file system on all hosts.", dir)
 	return []file{u.mayWrite(dir)}
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -62,7 +61,9 @@ func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 		return err
 	}
 	store := h.followedStore(grant)
-	if store == "" {
+	if grant.Store == "" {
+		p.note("The follower listens to the watchers only, because this host does not share their directory.")
+	} else if store == "" {
 		p.note("The follower listens to the watchers only. To let it read the store too, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY " +
 			"to keys of \"failoverd store policy follower\".")
 	} else if isBucket(store) && h.StoreKeys != (api.StoreKeys{}) {
@@ -139,13 +140,10 @@ func (h *host) planTargets(p *Plan) (files []file, err error) {
 
 // followedStore returns the watchers' store if this host can read it. A web server never gets the watchers' keys, which may write.
 func (h *host) followedStore(grant api.Grant) string {
-	location, err := url.Parse(grant.Store)
-	switch {
-	case err != nil:
-	case isBucket(grant.Store) && (!grant.StoreHasKeys || h.StoreKeys != api.StoreKeys{}), !isBucket(grant.Store) && exists(location.Path):
-		return grant.Store
+	if isBucket(grant.Store) && grant.StoreHasKeys && h.StoreKeys == (api.StoreKeys{}) {
+		return ""
 	}
-	return ""
+	return grant.Store
 }
 
 // followYAML returns the configuration of a follower. product and store may be empty.

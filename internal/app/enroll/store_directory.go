@@ -1,0 +1,69 @@
+package enroll
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/publish"
+)
+
+// storeMark returns the file by which hosts know the directory of the installation whose CA has this pin. No key of a store names it.
+func storeMark(dir, pin string) string { return filepath.Join(dir, ".installation-"+pin) }
+
+// planStoreMark adds the step that marks a store that is a directory. The watchers publish nothing there before the first product.
+func (p *Plan) planStoreMark(store string) {
+	dir := directoryOf(store)
+	if dir == "" {
+		return
+	}
+	p.note("The store is the directory %s. Further watchers and the dump server must mount the same file system there.", dir)
+	p.add("mark "+dir+" as the store of this installation", func(ctx context.Context) error {
+		ca, err := os.ReadFile(caFile)
+		if err != nil {
+			return err
+		}
+		uid, gid, err := serviceIDs()
+		if err != nil {
+			return err
+		}
+		touch := exec.CommandContext(ctx, "touch", storeMark(dir, api.Pin(ca))) // NFS may not let root write
+		touch.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
+		if said, err := touch.CombinedOutput(); err != nil {
+			return fmt.Errorf("%w: %s", err, said)
+		}
+		return nil
+	})
+}
+
+// sharesStore reports whether dir is the watchers' directory: it has the installation's mark, or a config that they have signed.
+func sharesStore(dir, pin, publicKeys string) bool {
+	if _, err := os.Stat(storeMark(dir, pin)); err == nil {
+		return true
+	}
+	keys, _ := publish.ParsePublicKeys([]byte(publicKeys)) // without keys nothing verifies
+	config, _ := os.ReadFile(filepath.Join(dir, publish.HeadKey))
+	_, err := publish.Trust(keys).Verify(config)
+	return err == nil
+}
+
+// checkStoreIsShared refuses a host that would write into a directory of its own in place of the watchers' one.
+// A host that does not write there goes on without it: its grant loses the store.
+func (h *host) checkStoreIsShared(grant *api.Grant, pin string) error {
+	dir := directoryOf(grant.Store)
+	switch {
+	case dir == "" || sharesStore(dir, pin, grant.PublicKeys):
+	case h.is(journal.WatcherHost), h.is(journal.DumpHost) && h.BackupStore == "":
+		return refusef("the store %s is not shared with the watchers: this host sees neither their %s there, nor the file %s",
+			dir, publish.HeadKey, filepath.Base(storeMark(dir, pin))).
+			WithHelp("mount the watchers' file system at %s, and repeat this command: the token stays valid. See docs/small.md", dir)
+	case !h.is(journal.DumpHost):
+		grant.Store = ""
+	}
+	return nil
+}
