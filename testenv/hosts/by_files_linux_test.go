@@ -56,21 +56,7 @@ func adoptDoctorAuto(t *trial) {
 // The installation keeps its files, the old drop-ins included.
 func upgradeByPackage(t *trial) {
 	t.startByFiles()
-	t.awaitScript(t.desk(), "failoverd snapshot now shop")
-	state := func() (all []string) {
-		for _, h := range t.site.Hosts {
-			all = append(all, t.run(h, `find /etc/failoverd /etc/systemd/system/mysql.service.d /etc/mysql/mysql.conf.d/zz-failoverd.cnf \
-				-type f ! -name README | sort | xargs sha256sum`))
-		}
-		return append(all, t.run(t.desk(), "failoverd status shop -o json | jq '.products[0] | .mode, .epoch, .ackers, .servers[].seat'"))
-	}
-	before := state()
-	assert.Contains(t, t.run(t.desk(), "failoverd version"), "failoverd 0.0.1")
-	t.installAndRestart()
-	assert.Contains(t, t.run(t.desk(), "failoverd version"), "failoverd 99.0.0")
-	assert.Equal(t, before, state())
-	t.assertPromotions()
-
+	t.upgradeUnchanged()
 	restore(t)
 	t.switchover()
 	t.losePowerAndRewind(0)

@@ -31,7 +31,7 @@ var (
 	keysInPage  = regexp.MustCompile(`^export AWS_ACCESS_KEY_ID=\S+ AWS_SECRET_ACCESS_KEY=\S+$`)
 	// oneCommand is failoverd with arguments: no second command, no pipe, and so no edited file.
 	oneCommand   = regexp.MustCompile(`^failoverd( ('[^']*'|[\w./:=,-]+))+$`)
-	printedToken = regexp.MustCompile(`failoverd enroll (fd1/\S+)`)
+	printedToken = regexp.MustCompile(`(?m)(?:^|failoverd enroll )(fd1/\S+)`)
 )
 
 // line is a command of the page. Without a host it is for every shell.
@@ -70,6 +70,7 @@ func pageCommands(t *testing.T, page string) (lines []line) {
 func TestThePageHasTenCommandsAtMostAndEditsNoFile(t *testing.T) {
 	assert.NotEmpty(t, pageCommands(t, firstPage))
 	assert.NotEmpty(t, pageCommands(t, disasterPage))
+	assert.NotEmpty(t, pageCommands(t, smallPage))
 }
 
 func (t *trial) setUpAsThePageSays() { t.typeCommands(pageCommands(t.T, firstPage)) }
@@ -162,6 +163,8 @@ func gettingStarted(t *trial) {
 		t.awaitScript(t.desk(), `test "$(mysql -Ne 'SELECT COUNT(*) FROM failoverd.heartbeat')" = 3`)
 		t.awaitAt(t.desk(), "the first comparison", func(p api.Product) bool { return p.Verification != nil })
 		assert.Equal(t, journal.DataEqual, t.product().Verification.Result, t.product().Verification.Summary)
+		t.assertCommandsNeedNoFlags(t.site.Hosts...)
+		t.assertClientIsNamed(t.db(3))
 	}
 
 	t.run(t.desk(), `mkdir -p /srv/shop; cat >/srv/shop/index.php <<'END'

@@ -81,6 +81,6 @@ func (t *trial) assertAnsibleChangesNothing(arguments string, hosts int) {
 // awaitGuardedAt waits for a healthy chain in which the leader hears the guard of each server.
 func (t *trial) awaitGuardedAt(h *Host) {
 	t.Helper()
-	t.awaitAt(h, "a healthy and protected chain of four", healthy)
+	t.awaitAt(h, "a healthy and protected chain of four", t.healthy)
 	t.awaitScript(h, "failoverd rolling-restart shop --dry-run") // is refused while a guard is not heard
 }

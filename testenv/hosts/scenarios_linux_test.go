@@ -29,8 +29,9 @@ const (
 	running beginning = iota
 	// stock is new hosts with this tree's package.
 	stock
-	// stockReleased is new hosts with the package of 0.2.0.
-	stockReleased
+	// stockSecond and stockThird are new hosts with the package of 0.2.0 and of 0.3.0.
+	stockSecond
+	stockThird
 )
 
 var scenarios = []struct {
@@ -70,6 +71,7 @@ var scenarios = []struct {
 	{"from-one-server", stock, fromOneServer},
 	{"from-running-chain", stock, fromRunningChain},
 	{"tls-required", stock, tlsRequired},
+	{"three-hosts", stock, threeHosts},
 	{"bad-tokens", stock, badTokens},
 	{"enroll-killed", stock, enrollKilled},
 	{"ansible", stock, ansibleEnrolls},
@@ -83,7 +85,8 @@ var scenarios = []struct {
 	{"package-install", stock, packageInstall},
 	{"failed-first-start", stock, failedFirstStart},
 	{"adopt-doctor-auto", stock, adoptDoctorAuto},
-	{"upgrade-from-0.2.0", stockReleased, upgradeByPackage},
+	{"upgrade-from-0.2.0", stockSecond, upgradeByPackage},
+	{"upgrade-from-0.3.0", stockThird, upgradeEnrolled},
 }
 
 func TestScenarios(t *testing.T) {

@@ -27,6 +27,15 @@ type deployment struct {
 	site   *Site
 	ledger *ledger // nil until there is something to write to
 	setUp  string  // the figures of the getting-started page
+	// chain has the hosts whose MySQL servers are in the product. It is nil when all are.
+	chain []*Host
+}
+
+func (d *deployment) servers() []*Host {
+	if d.chain == nil {
+		return d.site.Hosts
+	}
+	return d.chain
 }
 
 func (d *deployment) close(t *testing.T) {
@@ -64,8 +73,8 @@ func (t *trial) thisPackage() string {
 func (t *trial) boot(from beginning) {
 	deb := t.thisPackage()
 	var err error
-	if from == stockReleased {
-		deb, err = PackageOf(t.Context(), string(released.Second), t.progress)
+	if release, old := map[beginning]released.Release{stockSecond: released.Second, stockThird: released.Third}[from]; old {
+		deb, err = PackageOf(t.Context(), string(release), t.progress)
 		require.NoError(t, err)
 	}
 	t.site, err = Up(t.Context(), deb, t.progress)
@@ -170,14 +179,15 @@ func (t *trial) product() api.Product {
 	return t.awaitAt(t.desk(), "a status", func(api.Product) bool { return true })
 }
 
-func healthy(p api.Product) bool {
+func (t *trial) healthy(p api.Product) bool {
 	astray := slices.ContainsFunc(p.Servers, func(s api.Server) bool { return !s.Up || s.Standing != topology.In })
-	return len(p.Servers) == 4 && !astray && p.Mode == topology.Auto && p.Verdict.Rule == "healthy" && p.Protected && p.Open == nil
+	return len(p.Servers) == len(t.servers()) && !astray && p.Mode == topology.Auto && p.Verdict.Rule == "healthy" && p.Protected &&
+		p.Open == nil
 }
 
 func (t *trial) awaitHealthy() api.Product {
 	t.Helper()
-	return t.awaitAt(t.desk(), "a healthy and protected chain of four", healthy)
+	return t.awaitAt(t.desk(), "a healthy and protected chain", t.healthy)
 }
 
 // awaitSuccessor waits until another server than old is the master, as the host h sees it.
@@ -293,7 +303,7 @@ func (t *trial) judgeRows(master *Host) {
 	checksum := mysqlCommand("CHECKSUM TABLE shop.ledger")
 	t.await("the same rows on all servers", func() error {
 		want := t.run(master, checksum)
-		return Each(t.site.Hosts, func(h *Host) error {
+		return Each(t.servers(), func(h *Host) error {
 			if got, err := t.try(h, checksum); err != nil || got != want {
 				return errors.Join(err, fmt.Errorf("%s has %q, the master %q", h.Name, got, want))
 			}
