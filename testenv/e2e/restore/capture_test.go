@@ -47,6 +47,7 @@ func TestTheTrafficShowsNoPasswordAndNoRow(t *testing.T) {
 	await(candidate, "SELECT 1 FROM performance_schema.replication_connection_configuration WHERE SSL_ALLOWED = 'YES'")
 	e2e.AwaitHealthy(t, s)
 	require.EqualValues(t, 1, e2e.Must(s.Status(ctx)).Epoch)
+	ofPlainLink := traffic.Count("SELECT")
 
 	require.NoError(t, master.Exec(ctx, "CREATE TABLE shop.people (id INT PRIMARY KEY, mail TEXT)"))
 	require.NoError(t, master.Exec(ctx, "INSERT INTO shop.people VALUES (1, '"+row+"')"))
@@ -54,7 +55,8 @@ func TestTheTrafficShowsNoPasswordAndNoRow(t *testing.T) {
 	e2e.StartDump(t, s, "every: 10m")
 	e2e.AwaitBinlogShipped(t, s, time.Now())
 	require.NoError(t, master.Exec(ctx, "INSERT INTO shop.people VALUES (2, '"+row+"')"))
-	run("rebuild", s.Product, slave.Name, "--yes")
+	require.NoError(t, slave.Renew(ctx))
+	await(slave, "SELECT 1 FROM performance_schema.clone_status WHERE STATE = 'Completed'")
 	e2e.AwaitHealthy(t, s)
 	run("switchover", s.Product, "--yes")
 	e2e.AwaitHealthy(t, s)
@@ -64,15 +66,16 @@ func TestTheTrafficShowsNoPasswordAndNoRow(t *testing.T) {
 	require.NoError(t, os.WriteFile(password, []byte("fill-secret"), 0o600))
 	run("maintenance", s.Product, slave.Name, "--reason", "new disk", "--yes")
 	awaitHealthyBut(t, s, slave.Name)
-	slave.Kill()
 	onANewDisk(t, slave)
-	run("rebuild", s.Product, slave.Name, "--yes", "--snapshot", "newest", "--config", s.Dump.Config, "--user", "filler",
+	code, out, errs := e2e.Run(t, "backup", "restore", s.Product, "--config", s.Dump.Config, "--into", slave.Addr(), "--user", "filler",
 		"--password-file", password)
+	require.Zero(t, code, out+errs)
 	await(slave, "SELECT id FROM shop.people WHERE id = 2")
 
-	for _, text := range []string{row, "-secret", "people", "SELECT", "failoverd"} { // each password ends with -secret
+	for _, text := range []string{row, "-secret", "people", "failoverd"} { // each password ends with -secret
 		assert.Zero(t, traffic.Count(text), text)
 	}
+	assert.Equal(t, ofPlainLink, traffic.Count("SELECT"), "no query since the link has TLS")
 	app := testenv.Accounts.App
 	plain := e2e.Must(sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/", app.User, app.Password, candidate.Addr())))
 	defer plain.Close()
