@@ -41,7 +41,8 @@ func tarballAndOtherLogins(t *trial) {
 	}
 	assertLogins()
 	cloned := t.lastClone(t.db(3))
-	t.run(t.desk(), "failoverd server rebuild shop db3 --yes --reason test")
+	t.sql(t.db(3), "SET GLOBAL super_read_only = OFF; INSERT INTO shop.ledger VALUES ('errant'); SET GLOBAL super_read_only = ON")
+	t.awaitScript(t.db(3), `test -z "$(mysql -Ne "SELECT id FROM shop.ledger WHERE id = 'errant'" || echo down)"`)
 	t.awaitHealthy()
 	assertLogins()
 	assert.NotEqual(t, cloned, t.lastClone(t.db(3)))
