@@ -50,7 +50,7 @@ func (s *setup) run(ctx context.Context, do func(enroll.Options) ([]string, erro
 	case keys.Access != "" && s.env("AWS_SESSION_TOKEN") != "":
 		return usagef("the AWS keys in the environment are temporary, and the services would keep them: unset them, or give permanent ones")
 	}
-	s.options.StoreKeys = keys
+	s.options.StoreKeys, s.options.Version = keys, buildVersion()
 	outcome, err := do(s.options)
 	return s.report(ctx, outcome, err)
 }
@@ -224,7 +224,7 @@ is replaced; its key stays. /etc/failoverd/watchers gets the present watchers.
 failoverd-refresh.timer runs this every minute on an enrolled host.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			changed, err := enroll.Refresh(cmd.Context())
+			changed, err := enroll.Refresh(cmd.Context(), buildVersion())
 			for _, line := range changed {
 				c.println(line)
 			}

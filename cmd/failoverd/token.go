@@ -23,9 +23,10 @@ func (c *cli) tokenCreateCommand() *cobra.Command {
 		product string
 		life    time.Duration
 		output  format
+		old     hostRemoval
 	)
 	cmd := &cobra.Command{
-		Use:   "create --role ROLE,... [--product PRODUCT]",
+		Use:   "create (--role ROLE,... [--product PRODUCT] | --replace NAME)",
 		Short: "Print a token with which one host can enroll",
 		Long: `Prints a token for "failoverd enroll". It works once, for the roles and the product that it
 names, until it expires. Treat it as a password: a database or dump server gets failoverd's
@@ -34,17 +35,19 @@ MySQL accounts with it, and a watcher gets the signing keys too.
   watcher    one of the three watchers
   database   a MySQL server. The first of a product becomes its master, the second its candidate
   dump       a MySQL server as the dump slave, with the service that takes the backups
-  web        a web server that follows the master. Without --product it may follow all products`,
+  web        a web server that follows the master. Without --product it may follow all products
+
+With --replace the token has the name, roles and product of that host, for a new machine or for
+the same one with a new address. The host is taken out first, as by "failoverd host remove", but
+its server keeps its entry in the inventory.`,
 		Example: `  failoverd token create --role database --product shop
+  failoverd token create --replace db1
   failoverd token create --role web --product shop --for 10m | ssh web1 sudo failoverd enroll --yes -`,
 		Args: cobra.NoArgs,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
-			parsed, err := api.ParseHostRoles(roles)
-			if err != nil {
-				return usagef("--role: %w", err)
-			}
-			token, err := client.CreateToken(ctx, api.TokenRequest{Roles: parsed, Product: product, For: life.String()})
-			if err != nil {
+			old.Replace, old.For = true, life.String()
+			token, err := c.createToken(ctx, client, roles, product, old)
+			if err != nil || old.DryRun {
 				return err
 			}
 			if product != "" {
@@ -53,7 +56,7 @@ MySQL accounts with it, and a watcher gets the signing keys too.
 			if output != asTable {
 				return c.encode(output, token)
 			}
-			fmt.Fprintln(c.err, strings.Join(handout(parsed, product), "\n"))
+			fmt.Fprintln(c.err, strings.Join(handout(token.Roles, token.Product), "\n"))
 			c.println(token.Token)
 			return nil
 		}),
@@ -62,8 +65,31 @@ MySQL accounts with it, and a watcher gets the signing keys too.
 	f.StringSliceVar(&roles, "role", nil, "what the host becomes, `ROLE,...`: watcher, database, dump, web")
 	f.StringVar(&product, "product", "", "the `product` of its MySQL server or its applications")
 	f.DurationVar(&life, "for", time.Hour, "how long the token can be used, at most 7d")
+	f.StringVar(&old.Name, "replace", "", "take the host of this `name` out, and give the token its roles and product")
+	old.flags(cmd)
 	formatFlag(cmd, &output)
 	return c.remote(cmd)
+}
+
+// createToken returns a token for the roles and the product, or for the replacement of a host if old names one.
+func (c *cli) createToken(ctx context.Context, client *api.Client, roles []string, product string, old hostRemoval) (api.TokenInfo, error) {
+	switch {
+	case old.Name == "" && old.DryRun:
+		return api.TokenInfo{}, usagef("--dry-run is for --replace")
+	case old.Name == "":
+		parsed, err := api.ParseHostRoles(roles)
+		if err != nil {
+			return api.TokenInfo{}, usagef("--role: %w", err)
+		}
+		return client.CreateToken(ctx, api.TokenRequest{Roles: parsed, Product: product, For: old.For})
+	case len(roles) > 0 || product != "":
+		return api.TokenInfo{}, usagef("--replace takes the roles and the product of that host: leave --role and --product out")
+	}
+	done, err := c.beside(asJSON).removeHost(ctx, client, old) // standard output is for the token alone
+	if done.Token == nil {
+		return api.TokenInfo{}, err
+	}
+	return *done.Token, err
 }
 
 func (c *cli) tokenListCommand() *cobra.Command {
@@ -113,7 +139,7 @@ func (c *cli) tokenRevokeCommand() *cobra.Command {
 		Use:   "revoke ID",
 		Short: "Take a token back",
 		Long: `Takes a token back, by the ID that "failoverd token ls" shows. A host that has used it keeps
-its certificates: "failoverd tls revoke" ends those. If its MySQL server still waits for the
+its certificates: "failoverd host remove" ends those. If its MySQL server still waits for the
 second server of its product, another one can become the master.`,
 		Args: cobra.ExactArgs(1),
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {

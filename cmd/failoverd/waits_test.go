@@ -82,6 +82,7 @@ var waitsOf = map[string][]wait{
 	"watchers transfer": {atWatchers("")},
 
 	"enroll": {{onPipe, "-y -"}}, "token create": {atWatchers("--role watcher")}, "token ls": {atWatchers("")},
+	"host ls": {atWatchers("")}, "host remove": {atWatchers("db3 -y")},
 	"token revoke": {atWatchers("abcdef")},
 	"tls revoke":   {atWatchers("--role operator --name bob -y")}, "tls revoked": {atWatchers("")}, "notify test": {atWatchers("")},
 	"store check": {{onStore, frozenStore}},

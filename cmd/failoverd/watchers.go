@@ -41,7 +41,7 @@ func (c *cli) watchersAddCommand() *cobra.Command {
 		Short: "Add a new, empty watcher to the cluster",
 		Long: `Makes a watcher a member. It must be running ("failoverd serve", without
 --bootstrap) with an empty data directory. To replace one that lost its disk,
-remove the old member first and give the new one another ID.`,
+remove the old member first. An enrolled host takes "failoverd token create --replace".`,
 		Args: cobra.ExactArgs(2),
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 			if err := client.Join(ctx, api.JoinRequest{ID: args[0], Raft: args[1]}); err != nil {
@@ -58,8 +58,8 @@ func (c *cli) watchersRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove ID",
 		Short: "Take a watcher out of the cluster",
-		Long: `Takes a watcher out for good. Its ID cannot be used again. The leader cannot remove
-itself: transfer the leadership first.`,
+		Long: `Takes a watcher out of the cluster, and leaves its certificate valid. The leader cannot remove
+itself: transfer the leadership first. For an enrolled host, "failoverd host remove" does all that.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := c.mayAsk(yes, yesOnly); err != nil {
@@ -69,7 +69,7 @@ itself: transfer the leadership first.`,
 			if err != nil {
 				return err
 			}
-			if err := c.confirmUnless(cmd.Context(), yes, "Remove watcher "+args[0]+" for good?"); err != nil {
+			if err := c.confirmUnless(cmd.Context(), yes, "Remove watcher "+args[0]+"?"); err != nil {
 				return err
 			}
 			if err := client.Remove(cmd.Context(), args[0]); err != nil {

@@ -42,6 +42,9 @@ type Grant struct {
 	// First says that the host's MySQL server becomes the master of a new product. Known says that the inventory has it already.
 	First bool `json:"first,omitempty"`
 	Known bool `json:"known,omitempty"`
+	// Replaces is the name that the host must take, if the token is for a replacement. FormerUUID is that host's MySQL server.
+	Replaces   string `json:"replaces,omitempty"`
+	FormerUUID string `json:"formerUUID,omitempty"`
 	// Certificates has a chain in PEM for each of the requests.
 	Certificates map[string]string `json:"certificates,omitempty"`
 	Settings
@@ -141,6 +144,6 @@ func (c *Client) EnrollServer(ctx context.Context, ask EnrollServerRequest) (Adm
 }
 
 // Refresh returns the present watchers, and a new certificate for the caller when it needs one.
-func (c *Client) Refresh(ctx context.Context) (RefreshReply, error) {
-	return call[RefreshReply](ctx, c, "/v1/refresh", struct{}{}, false)
+func (c *Client) Refresh(ctx context.Context, report HostReport) (RefreshReply, error) {
+	return call[RefreshReply](ctx, c, "/v1/refresh", report, false)
 }

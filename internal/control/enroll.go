@@ -67,6 +67,9 @@ func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) 
 		return api.Grant{}, err
 	}
 	hash := api.HashSecret(ask.Secret)
+	if token, _ := s.watcher.State().Token(hash); token.Replaces != nil && ask.DryRun { // the host learns its name from this answer
+		host.Name = token.Replaces.Name
+	}
 	if refusal := s.whyNotEnroll(hash, ask.Product, host); refusal != nil {
 		return api.Grant{}, s.refuseEnrollment(ctx, by, refusal)
 	}
@@ -146,6 +149,8 @@ func (s *Service) whyNotEnroll(hash, product string, host journal.Host) *api.Err
 		return refuse("is for the role %s, not for %s", journal.JoinRoles(token.Roles, " and "), host.Roles[foreignRole])
 	case product != token.Product:
 		return refuse("is for the product %q, not for another", token.Product)
+	case token.Replaces != nil && host.Name != token.Replaces.Name:
+		return refuse("is for the name %s, not for %s", token.Replaces.Name, host.Name)
 	case token.Host != nil && (!token.Host.Same(host) || now.After(token.Until.Add(journal.TokenKept))):
 		return refuse("was used by %s (%s) at %s, and works once", token.Host.Name, token.Host.Address, token.Host.At.Format(time.RFC3339))
 	case token.Host != nil && isRevoked(state, product, *token.Host):
@@ -153,9 +158,10 @@ func (s *Service) whyNotEnroll(hash, product string, host journal.Host) *api.Err
 	case token.Host == nil && isRevoked(state, product, journal.Host{Keys: host.Keys}):
 		return refuse("cannot give a revoked key a new certificate")
 	}
-	if taken := nameTaken(state, s.cluster.Watchers(), token.Product, host); taken != "" {
+	if other, taken := nameTaken(state, s.cluster.Watchers(), token, host); taken != "" {
 		return api.Errorf(api.Refused, "token %s: %s", token.ID(), taken).
-			WithHelp("if that is this host, give the same --name and --address; if not, other ones. The token stays valid")
+			WithHelp("if this host replaces %s, or is %[1]s with a new address, take a token of \"failoverd token create --replace %[1]s\". "+
+				"Else give that --name and --address if it is this host, or other ones. This token stays valid", other)
 	}
 	return nil
 }
@@ -172,17 +178,18 @@ func isRevoked(state *journal.State, product string, host journal.Host) bool {
 }
 
 // nameTaken says which watcher or server has the host's name at another address, or its address under another name. It is empty for none.
-// A host with the same name and address replaces the earlier one.
-func nameTaken(state *journal.State, watchers []api.Watcher, product string, host journal.Host) string {
+// A host with the same name and address replaces the earlier one. other is the name of that watcher or server.
+func nameTaken(state *journal.State, watchers []api.Watcher, token journal.Token, host journal.Host) (other, text string) {
+	product := token.Product
 	if slices.Contains(host.Roles, journal.WatcherHost) {
 		for _, w := range watchers {
 			if address, _, _ := net.SplitHostPort(w.Raft); (w.ID == host.Name) != (address == host.Address) {
-				return fmt.Sprintf("there is a watcher %s at %s", w.ID, address)
+				return w.ID, fmt.Sprintf("there is a watcher %s at %s", w.ID, address)
 			}
 		}
 	}
 	if !hasMySQL(host.Roles) {
-		return ""
+		return "", ""
 	}
 	var servers []topology.Server
 	if p := state.Products[product]; p != nil {
@@ -191,14 +198,14 @@ func nameTaken(state *journal.State, watchers []api.Watcher, product string, hos
 		servers = []topology.Server{entryOf(*first.Host)}
 	}
 	if slices.ContainsFunc(servers, isOn(host)) {
-		return ""
+		return "", ""
 	}
 	for _, s := range servers {
-		if s.Name == host.Name || s.Host == host.Address {
-			return fmt.Sprintf("%s has a server %s at %s", product, s.Name, s.Host)
+		if (s.Name == host.Name || s.Host == host.Address) && !inherits(token, s) {
+			return s.Name, fmt.Sprintf("%s has a server %s at %s", product, s.Name, s.Host)
 		}
 	}
-	return ""
+	return "", ""
 }
 
 // isOn returns a test for the inventory's entry of the host.
@@ -208,8 +215,12 @@ func isOn(host journal.Host) func(topology.Server) bool {
 
 // grantFor says where the host's MySQL server stands in the token's product.
 func grantFor(state *journal.State, token journal.Token, host journal.Host) (grant api.Grant) {
+	if token.Replaces != nil {
+		grant.Replaces, grant.FormerUUID = token.Replaces.Name, token.Replaces.UUID
+	}
 	if p := state.Products[token.Product]; p != nil {
-		return api.Grant{Master: p.Chain.Master(), Known: slices.ContainsFunc(p.Chain.Servers, isOn(host))}
+		grant.Master, grant.Known = p.Chain.Master(), slices.ContainsFunc(p.Chain.Servers, isOn(host))
+		return grant
 	}
 	if first, waits := state.FirstServer(token.Product); waits {
 		grant.Master = first.Host.Name

@@ -30,6 +30,9 @@ func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollSer
 	if token.Host.First {
 		return s.holdFirstServer(ctx, by, token, ask)
 	}
+	if done, err := s.takeOver(ctx, by, token, server); done != "" {
+		return s.waitsOrFails(token.Product, done, err)
+	}
 	chain, waits := chainWith(state, token.Product, server, ask.Empty)
 	if waits != "" {
 		return api.Admission{State: api.AdmissionWaiting, Text: waits}, nil
@@ -40,14 +43,23 @@ func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollSer
 	if first, founds := state.FirstServer(token.Product); founds && state.Products[token.Product] == nil && first.Host.Policy == nil {
 		chain.Policy.WriteProbe = s.possibleWriteProbe(ctx, chain)
 	}
+	err = s.enter(ctx, by, state, chain, func(findings []api.Finding) error { return refuseEnrolled(findings, chain, server.Name) })
+	return s.waitsOrFails(token.Product, server.Name+" is in the inventory", err)
+}
+
+// enter puts the chain into the inventory, unless that has changed since state, or veto refuses what Doctor finds.
+func (s *Service) enter(ctx context.Context, by Caller, state *journal.State, chain topology.Chain, veto func([]api.Finding) error) error {
 	request := api.InventoryRequest{Inventory: inventory.Print([]topology.Chain{chain}), Was: inventoryOf(state)}
-	_, err = s.changeChains(ctx, by, []topology.Chain{chain}, request, func(findings []api.Finding) error {
-		return refuseEnrolled(findings, chain, server.Name)
-	})
+	_, err := s.changeChains(ctx, by, []topology.Chain{chain}, request, veto)
+	return err
+}
+
+// waitsOrFails answers a step of EnrollServer that has ended with err. done says what it has done.
+func (s *Service) waitsOrFails(product, done string, err error) (api.Admission, error) {
 	if err == nil {
-		return api.Admission{State: api.AdmissionWaiting, Text: server.Name + " is in the inventory"}, nil
+		return api.Admission{State: api.AdmissionWaiting, Text: done}, nil
 	}
-	if err = s.staleIfPlanOpen(token.Product, err); errors.Is(err, journal.ErrStale) { // another server enrolls meanwhile
+	if err = s.staleIfPlanOpen(product, err); errors.Is(err, journal.ErrStale) { // another server enrolls meanwhile
 		return api.Admission{State: api.AdmissionWaiting, Text: err.Error()}, nil
 	}
 	return api.Admission{}, err

@@ -46,7 +46,7 @@ func (s *Service) Revocations() []journal.Revocation {
 
 // Revoke takes the access of certificates back, and ends the sessions and links that they issued. seen are the certificates that
 // this watcher's callers have shown.
-func (s *Service) Revoke(ctx context.Context, by Caller, ask api.RevokeRequest, seen []pki.Identity) (api.RevokeReply, error) {
+func (s *Service) Revoke(ctx context.Context, by Caller, ask api.RevokeRequest, seen []Contact) (api.RevokeReply, error) {
 	if err := checkRevokeRequest(ask); err != nil {
 		return api.RevokeReply{}, err
 	}
@@ -103,10 +103,10 @@ func checkRevokeRequest(ask api.RevokeRequest) error {
 func isName(text string) bool { return printable.CheckName(text) == nil }
 
 // knownCredentials returns the certificates that were seen, and those that issued a session or a link.
-func knownCredentials(state *journal.State, seen []pki.Identity) []journal.Credential {
+func knownCredentials(state *journal.State, seen []Contact) []journal.Credential {
 	var known []journal.Credential
-	for _, identity := range seen {
-		known = append(known, CredentialOf(identity))
+	for _, contact := range seen {
+		known = append(known, CredentialOf(contact.Identity))
 	}
 	sessions := slices.Clone(state.Sessions)
 	for _, link := range state.Links {
@@ -150,7 +150,8 @@ func (s *Service) checkMembers(r journal.Revocation) error {
 		identity, known := shown[w.ID]
 		if known && r.Covers(CredentialOf(identity)) || !known && r.Role == pki.RoleWatcher && r.Name == w.ID {
 			return api.Errorf(api.Refused, "watcher %s is a member of the cluster, and needs this certificate: nothing was changed", w.ID).
-				WithHelp("run \"failoverd watchers remove %s\" first; or restart it with a new pair, and revoke the old key", w.ID)
+				WithHelp("\"failoverd host remove %s\" takes an enrolled host out; else run \"failoverd watchers remove %[1]s\" first, or "+
+					"restart it with a new pair, and revoke the old key", w.ID)
 		}
 	}
 	return nil

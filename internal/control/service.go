@@ -46,6 +46,9 @@ type Service struct {
 	// enrollMu is held from the check of a token until its use is in the journal.
 	enrollMu           sync.Mutex
 	refusedEnrollments refusalLimit
+	// hostsMu is held from the read of a host's record until its change is in the journal.
+	hostsMu sync.Mutex
+	voters  Voters
 }
 
 // Config has the dependencies of a Service.
@@ -67,6 +70,8 @@ type Config struct {
 	Verifier *verify.Service
 	// Installation is needed for tokens and enrollments; nil when the watcher has no issuer.
 	Installation Installation
+	// Voters is needed to remove a watcher's host.
+	Voters Voters
 	// Publishable, if set, returns an error when a config with these chains would be too large for web servers.
 	Publishable func([]topology.Chain) error
 	// Members, if set, keeps a revocation from cutting a watcher off.
@@ -80,7 +85,7 @@ func New(w Watcher, cfg Config) *Service {
 	return &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: newWebServers(cfg.Feed),
 		Stops: newStops(cfg.Clock), Announcements: newAnnouncements(cfg.Clock), watcher: w, clock: cfg.Clock, keepLog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, publishable: cfg.Publishable,
-		members: cfg.Members, authorities: cfg.Authorities, installation: cfg.Installation,
+		members: cfg.Members, voters: cfg.Voters, authorities: cfg.Authorities, installation: cfg.Installation,
 		activity: newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients}
 }
 

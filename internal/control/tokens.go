@@ -27,21 +27,35 @@ func (s *Service) CreateToken(ctx context.Context, by Caller, ask api.TokenReque
 		return api.TokenInfo{}, api.Errorf(api.Refused, "a watcher before 0.3.0 knows no tokens").
 			WithHelp("upgrade %s first", strings.Join(s.members.Outdated(), " and "))
 	}
-	roles, err := api.ParseHostRoles(ask.Roles)
+	return s.createToken(ctx, by, ask, nil)
+}
+
+// checkTokenRequest returns the roles and the life of the token that is asked for.
+func checkTokenRequest(ask api.TokenRequest) (roles []journal.HostRole, life time.Duration, err error) {
+	roles, err = api.ParseHostRoles(ask.Roles)
 	if err != nil {
-		return api.TokenInfo{}, api.BadRequestf("%v", err)
+		return nil, 0, api.BadRequestf("%v", err)
 	}
 	switch {
 	case ask.Product != "" && !topology.IsName(ask.Product):
-		return api.TokenInfo{}, api.BadRequestf("product %q: a name has only letters, digits, dots, dashes and underscores", ask.Product)
+		return nil, 0, api.BadRequestf("product %q: a name has only letters, digits, dots, dashes and underscores", ask.Product)
 	case ask.Product == "" && hasMySQL(roles):
-		return api.TokenInfo{}, api.Errorf(api.BadRequest, "a token for a MySQL server needs a product").WithHelp("give --product NAME")
+		return nil, 0, api.Errorf(api.BadRequest, "a token for a MySQL server needs a product").WithHelp("give --product NAME")
 	}
-	life := defaultTokenLife
+	life = defaultTokenLife
 	if ask.For != "" {
 		if life, err = time.ParseDuration(ask.For); err != nil || life <= 0 || life > maxTokenLife {
-			return api.TokenInfo{}, api.BadRequestf("for: %q is not a duration such as 30m, of at most 7 days", ask.For)
+			return nil, 0, api.BadRequestf("for: %q is not a duration such as 30m, of at most 7 days", ask.For)
 		}
+	}
+	return roles, life, nil
+}
+
+// createToken commits a token. replaces is nil for a new host.
+func (s *Service) createToken(ctx context.Context, by Caller, ask api.TokenRequest, replaces *journal.Replaced) (api.TokenInfo, error) {
+	roles, life, err := checkTokenRequest(ask)
+	if err != nil {
+		return api.TokenInfo{}, err
 	}
 	text := api.Token{Roles: roles, Product: ask.Product, Pin: api.Pin(s.installation.CA()), Secret: rand.Text()}
 	for _, w := range s.cluster.Watchers() {
@@ -50,7 +64,7 @@ func (s *Service) CreateToken(ctx context.Context, by Caller, ask api.TokenReque
 		}
 	}
 	token := journal.Token{Hash: api.HashSecret(text.Secret), Roles: roles, Product: ask.Product, By: by.Actor, Creator: by.Credential(),
-		Until: s.clock.Now().Add(life).UTC()}
+		Until: s.clock.Now().Add(life).UTC(), Replaces: replaces}
 	if err := s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Create: &token}}); err != nil {
 		return api.TokenInfo{}, err
 	}

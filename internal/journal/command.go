@@ -50,6 +50,7 @@ type Command struct {
 	Found         *Found         `json:"found,omitempty"`
 	Verified      *Verified      `json:"verified,omitempty"`
 	Encryption    *SetEncryption `json:"encryption,omitempty"`
+	Host          *HostRecord    `json:"host,omitempty"`
 }
 
 // Inventory replaces the inventories of the products it names, and removes those in Remove.
@@ -211,7 +212,7 @@ func (c Command) About() string {
 // for it or has changed since the command before.
 func (c Command) Notes() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.Copies != nil ||
-		c.Revoke != nil || c.Refusal != nil ||
+		c.Revoke != nil || c.Refusal != nil || c.Host != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
@@ -265,6 +266,8 @@ func (s *State) do(index uint64, c Command) error {
 		return s.refusal(index, c)
 	case c.TokenChange != nil:
 		return s.tokens(index, c)
+	case c.Host != nil:
+		return s.host(index, c)
 	case c.Hooked != nil:
 		return s.hooked(*c.Hooked)
 	case c.News != nil:

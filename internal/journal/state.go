@@ -34,6 +34,8 @@ type State struct {
 	Revocations []Revocation `json:"revocations,omitempty"`
 	// Tokens are those with which hosts enroll, oldest first.
 	Tokens []Token `json:"tokens,omitempty"`
+	// Hosts are the machines that have enrolled.
+	Hosts []HostRecord `json:"hosts,omitempty"`
 	// Incidents are those that are not over, or not delivered to all their targets, oldest first.
 	Incidents []Incident `json:"incidents,omitempty"`
 	// Told is the latest entry of the history that incidents were made of, 0 before the first time.

@@ -47,6 +47,15 @@ type Token struct {
 	Revoked bool `json:"revoked,omitempty"`
 	// Host is the host that used the token, nil before.
 	Host *Host `json:"host,omitempty"`
+	// Replaces is the removed host whose place the token gives, nil for a new host.
+	Replaces *Replaced `json:"replaces,omitempty"`
+}
+
+// Replaced is a host that was taken out for another, or for itself at another address.
+type Replaced struct {
+	Name string `json:"name"`
+	// UUID is that of its MySQL server, if it had one.
+	UUID string `json:"uuid,omitempty"`
 }
 
 // ID names the token without its secret.

@@ -286,6 +286,13 @@ func (s *Server) KillOlderSessions(ctx context.Context) error {
 	})
 }
 
+// KillSession implements promote.Server.
+func (s *Server) KillSession(ctx context.Context, id uint64) error {
+	return s.change(ctx, "kill session", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		return killIfThere(ctx, cn, killSQL, id)
+	})
+}
+
 // otherSessions are the ids of the account's sessions that are not of this pool.
 func (s *Server) otherSessions(ctx context.Context, cn *sql.Conn) ([]uint64, error) {
 	var others []uint64

@@ -73,6 +73,7 @@ const (
 	Relaxed          Goal = "relaxed"
 	Durable          Goal = "durable"
 	Delayed          Goal = "delayed"
+	Dismissed        Goal = "dismissed"
 )
 
 // Step is one goal and the server that it is about. It is plain data.
@@ -82,7 +83,7 @@ type Step struct {
 	// Source is the other end, for caught-up, following and armed.
 	Source string `json:"source,omitempty"`
 	// Others are servers for which the goal is tried but not needed; for ackers, the new
-	// set; for awake, the events that stay disabled.
+	// set; for awake, the events that stay disabled; for dismissed, the replicas.
 	Others []string `json:"others,omitempty"`
 	// Floor is the set that the server must hold when the step is done; for burned, none
 	// for that of Source.

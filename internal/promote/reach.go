@@ -95,6 +95,7 @@ func init() { // not a literal, because reach functions refer to the table's use
 		{Freed, "No commit that waits for an acknowledgement keeps others from logging in at the server or holds up a clone; if one did, " +
 			"clients were cut off, and the server is read-only.", freed},
 		{Delayed, "The server has a SOURCE_DELAY: the inventory's, its own, or this many seconds if the plan had to lift that.", delayed},
+		{Dismissed, "The server has ended its dump threads for a replica whose host is removed.", dismissed},
 	}
 }
 

@@ -102,6 +102,8 @@ type Server interface {
 	// KillOlderSessions ends every other session of failoverd's control account,
 	// so that no statement of an earlier leader takes effect later.
 	KillOlderSessions(ctx context.Context) error
+	// KillSession ends a session, such as one of Facts.Replicas. One that is gone is no error.
+	KillSession(ctx context.Context, id uint64) error
 }
 
 // ErrNotYet says that a wait ended before its condition held.

@@ -78,6 +78,8 @@ var scenarios = []struct {
 	{"puppet-and-cloud-init", stock, puppetAndCloudInitEnroll},
 	{"roles-by-files", stock, rolesByFiles},
 	{"everything-is-gone", stock, everythingIsGone},
+	{"replace-hosts", stock, replaceHosts},
+	{"move-and-remove-host", stock, moveAndRemoveHost},
 	{"leave", stock, leaveEverywhere},
 	{"leave-without-watchers", stock, leaveWithoutWatchers},
 	{"leave-before-watchers-return", stock, leaveBeforeWatchersReturn},

@@ -41,6 +41,7 @@ var meanings = map[promote.Goal]string{
 	promote.Killed:           "its guard kills mysqld",
 	promote.Relaxed:          "executes its relay log without a sync for each commit",
 	promote.Delayed:          "has its replication delay",
+	promote.Dismissed:        "stops sending to a removed host",
 	promote.Durable:          "has everything on disk, and syncs each commit again",
 	promote.Freed:            "clients can log in again",
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
@@ -86,16 +87,16 @@ func (c *Certificates) closeOldConnection(w http.ResponseWriter, r *http.Request
 	}
 }
 
-// identities returns the latest certificate of each owner that was recorded.
-func (c *Certificates) identities() []pki.Identity {
+// contacts returns the latest certificate of each owner that was recorded.
+func (c *Certificates) contacts() []control.Contact {
 	if c == nil {
 		return nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var out []pki.Identity
+	var out []control.Contact
 	for _, met := range c.seen {
-		out = append(out, met.identity)
+		out = append(out, control.Contact{Identity: met.identity, At: met.at})
 	}
 	return out
 }

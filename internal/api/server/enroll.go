@@ -8,14 +8,21 @@ import (
 
 func (h *handler) tokens(context.Context, *call) (any, error) { return h.Control.Tokens(), nil }
 
+func (h *handler) hosts(context.Context, *call) (any, error) {
+	return h.Control.Hosts(h.Certificates.contacts()), nil
+}
+
 func (h *handler) revokeToken(ctx context.Context, c *call) (any, error) {
 	return api.Ack{OK: true}, h.Control.RevokeToken(ctx, c.caller(), c.request.PathValue("id"))
 }
 
 // refresh answers an enrolled host's timer. A renewed certificate is for the key that the connection has proved.
-func (h *handler) refresh(_ context.Context, c *call) (any, error) {
+func (h *handler) refresh(ctx context.Context, c *call, report api.HostReport) (any, error) {
 	if c.request.TLS == nil {
 		return nil, api.BadRequestf("a certificate is renewed only over a connection that shows it")
+	}
+	if err := h.Control.NoteHost(ctx, c.caller(), report); err != nil { // the renewal does not depend on it
+		h.Logger.Warn("host not recorded", "actor", c.actor, "error", err)
 	}
 	return h.Control.Refresh(c.caller(), c.request.TLS.PeerCertificates[0])
 }

@@ -34,7 +34,7 @@ func (h *handler) revocations(context.Context, *call) (any, error) {
 }
 
 func (h *handler) revoke(ctx context.Context, c *call, ask api.RevokeRequest) (any, error) {
-	return h.Control.Revoke(ctx, c.caller(), ask, h.Certificates.identities())
+	return h.Control.Revoke(ctx, c.caller(), ask, h.Certificates.contacts())
 }
 
 func (h *handler) recordRefusal(ctx context.Context, _ *call, refusal journal.Refusal) (any, error) {

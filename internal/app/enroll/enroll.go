@@ -115,7 +115,7 @@ func (e *enrollment) run(ctx context.Context, approved Plan) error {
 		return err
 	}
 	// Other watchers may have enrolled meanwhile. If this fails, the timer does it within a minute.
-	_, _ = refresh(ctx, api.CertificateRoles(e.Roles)[0])
+	_, _ = Refresh(ctx, e.Version)
 	for _, role := range machineRoles {
 		if err := os.Remove(e.state(role + ".key")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -126,7 +126,7 @@ func (e *enrollment) run(ctx context.Context, approved Plan) error {
 
 // plan asks the watchers, and returns the steps. A preview leaves the token unused and the host unchanged: its steps cannot run.
 func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
-	p := Plan{Title: e.title()}
+	var p Plan
 	e.outcome = nil
 	ask := api.EnrollRequest{Secret: e.token.Secret, Product: e.product, Roles: e.Roles, Name: e.Name, Address: e.Address, Zone: e.Zone,
 		Requests: map[string][]byte{}, DryRun: preview}
@@ -141,6 +141,10 @@ func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	if err != nil {
 		return p, err
 	}
+	if err := e.succeed(grant); err != nil {
+		return p, err
+	}
+	p.Title = e.title()
 	if err := e.checkStoreIsShared(&grant, e.token.Pin); err != nil {
 		return p, err
 	}
@@ -213,11 +217,12 @@ func (e *enrollment) checkSameOwner(role string) error {
 	path, wanted := etc(role+".crt"), api.CertificateFor(role, e.product, e.Name, e.Address)
 	present, err := pki.Inspect(path)
 	unbound := len(present.Products) == 0 && !present.Issued // as certificates were before 0.3.0
-	if err != nil || present.Name == wanted.Name && slices.Equal(present.Hosts, wanted.Hosts) &&
+	if err != nil || present.Name == wanted.Name && (e.replaces || slices.Equal(present.Hosts, wanted.Hosts)) &&
 		(unbound || slices.Equal(present.Products, wanted.Products)) {
 		return nil
 	}
 	owner := strings.Join(slices.Concat([]string{present.Name}, present.Hosts, present.Products), ", ")
 	return refusef("this host has the role already, under another name, address or product: %s is for %s", path, owner).
-		WithHelp("give the same again. To start this role over, move that file and the configuration that names it away")
+		WithHelp("give the same again. For a new address, take a token of \"failoverd token create --replace %s\". To start this role "+
+			"over, move that file and the configuration that names it away", present.Name)
 }

@@ -38,6 +38,8 @@ type Options struct {
 	Targets []Target
 	// Wait is how long a MySQL server may take to come into its product, its clone included.
 	Wait time.Duration
+	// Version is this program's, for the host's record.
+	Version string
 }
 
 // host is this machine, with what it is to become.
@@ -45,6 +47,10 @@ type host struct {
 	Options
 	product string
 	console Console
+	// named says that Name is a person's, or that of an earlier enrollment. replaces says that the token is for a replacement.
+	named, replaces bool
+	// goneAddress is the address of an earlier enrollment, if no interface has it and the person gave none.
+	goneAddress string
 	// finished are the roles that it has from earlier enrollments.
 	finished []journal.HostRole
 	mysql    local.Server
@@ -113,7 +119,10 @@ func newHost(o Options, product, watcher string, console Console) (*host, error)
 			h.Address = cmp.Or(append([]string{h.Address}, cert.Hosts...)...)
 		}
 	}
-	if h.Name == "" {
+	if own, _ := net.InterfaceAddrs(); o.Address == "" && watcher != "" && isGone(h.Address, own) {
+		h.goneAddress, h.Address = h.Address, ""
+	}
+	if h.named = h.Name != ""; !h.named {
 		name, _ := os.Hostname() // an empty name is refused below
 		h.Name, _, _ = strings.Cut(name, ".")
 	}

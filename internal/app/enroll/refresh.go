@@ -9,19 +9,20 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
 // Refresh renews this host's certificates when they are due, and keeps its list of watchers current. It returns what it has changed.
 // The services read the new files by themselves. A certificate that fails does not hold up the others.
-func Refresh(ctx context.Context) (changed []string, err error) {
+func Refresh(ctx context.Context, version string) (changed []string, err error) {
 	roles := slices.DeleteFunc(slices.Clone(machineRoles), func(role string) bool { return !exists(etc(role + ".crt")) })
 	if len(roles) == 0 || !exists(watchersFile) {
 		return nil, refusef("this host has not enrolled").WithHelp("\"failoverd tls renew\" renews certificates that were made with files")
 	}
 	var failures []error
 	for _, role := range roles {
-		lines, err := refresh(ctx, role)
+		lines, err := refresh(ctx, role, hostReport(version))
 		if err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", etc(role+".crt"), err))
 		}
@@ -30,14 +31,23 @@ func Refresh(ctx context.Context) (changed []string, err error) {
 	return changed, errors.Join(failures...)
 }
 
+// hostReport returns what the leader cannot see in a certificate: the version, and what Init has left here.
+func hostReport(version string) api.HostReport {
+	report := api.HostReport{Version: version, HasCAKey: exists(etc("ca.key"))}
+	if c, err := pki.Inspect(etc(operator + ".crt")); err == nil && exists(etc(operator+".key")) {
+		report.Operator = &journal.Credential{Role: c.Role, Name: c.Name, Products: c.Products, Key: c.Key, Since: c.Since, Expires: c.NotAfter}
+	}
+	return report
+}
+
 // refresh asks the leader with the certificate of one role.
-func refresh(ctx context.Context, role string) (changed []string, err error) {
+func refresh(ctx context.Context, role string, report api.HostReport) (changed []string, err error) {
 	c, err := client(role)
 	if err != nil {
 		return nil, err
 	}
 	c.RetryFor, c.AnswerTimeout = 3*time.Second, 3*time.Second // the timer comes again
-	reply, err := c.Refresh(ctx)
+	reply, err := c.Refresh(ctx, report)
 	if err != nil {
 		return nil, err
 	}

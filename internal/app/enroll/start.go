@@ -45,7 +45,7 @@ func startOf(f local.Facts, g api.Grant, name, product string) (start, error) {
 			strings.Join(f.NotInnoDB, ", ")).WithHelp("ALTER TABLE … ENGINE = InnoDB, and give the same command again")
 	case g.First:
 		return firstServer, nil
-	case f.Source != "", g.Known && hasAccounts:
+	case f.Source != "", (g.Known || g.FormerUUID != "" && g.FormerUUID == f.Variables["server_uuid"]) && hasAccounts:
 		return chainMember, nil
 	case contents == "" && !f.HasReplicas:
 		return emptyServer, nil

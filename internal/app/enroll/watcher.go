@@ -30,11 +30,14 @@ func (h *host) member() api.Watcher {
 func (h *host) planWatcher(p *Plan, grant api.Grant) {
 	self := h.member()
 	watchers := append(slices.DeleteFunc(slices.Clone(grant.Watchers), func(w api.Watcher) bool { return w.ID == self.ID }), self)
+	if h.replaces {
+		p.write(h.keptFiles()...)
+	}
 	changed := h.configureWatcher(p, grant.Settings, watchers, pki.RoleWatcher,
 		file{etc("publish.key"), grant.SigningKeys.Publish, forService},
 		file{etc("issuer.key"), grant.SigningKeys.IssuerKey, forService},
 		file{etc("issuer.crt"), grant.SigningKeys.IssuerCert, public})
-	p.start(watcherUnit, changed)
+	p.start(watcherUnit, changed || h.replaces)
 	p.add(fmt.Sprintf("join the cluster as watcher number %d", len(watchers)), func(ctx context.Context) error {
 		c, err := client(pki.RoleWatcher)
 		if err != nil {

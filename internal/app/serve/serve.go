@@ -103,7 +103,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
 	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: saver.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable, Members: b, Authorities: p.authorities,
-		Installation: p.installation, Activity: p.readActivity, Clients: p.readClients})
+		Installation: p.installation, Voters: b, Activity: p.readActivity, Clients: p.readClients})
 	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)
 	go w.EndAbandonedThrottles(ctx, node.HearsLeader)
 	go requests.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })

@@ -105,7 +105,7 @@ var arrows = map[string][]string{
 		"host/capacity", "mysql/conn", "mysql/dump",
 		"mysql/load", "mysql/scratch", "object", "object/s3", "pki", "promote", "topology", "snapshot", "snapshot/binlog", "snapshot/restore",
 		"snapshot/search"},
-	"app/enroll": {"deploy", "api", "app", "app/serve", "follow/proxy", "journal", "mysql/conn", "mysql/dump", "mysql/local",
+	"app/enroll": {"deploy", "api", "app", "app/serve", "follow/proxy", "host/config", "journal", "mysql/conn", "mysql/dump", "mysql/local",
 		"mysql", "object", "object/s3", "pki", "snapshot",
 		"publish", "topology"},
 	"app/serve": {"app", "api", "api/server",

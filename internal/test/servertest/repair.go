@@ -193,6 +193,7 @@ func repeated(b *bench) {
 		{"offline", func(ctx context.Context) error { return b.C.Server().SetOffline(ctx, true) }},
 		{"online", func(ctx context.Context) error { return b.C.Server().SetOffline(ctx, false) }},
 		{"kill older sessions", b.C.Server().KillOlderSessions},
+		{"kill a session that is gone", func(ctx context.Context) error { return b.C.Server().KillSession(ctx, 1<<30) }},
 	}
 	for _, c := range calls {
 		for range 2 {

@@ -365,3 +365,8 @@ func (c *control) KillOlderSessions(ctx context.Context) error {
 		r.reply(nil)
 	})
 }
+
+// KillSession finds no session, for the dump threads of a simulated server have no ID.
+func (c *control) KillSession(ctx context.Context, _ uint64) error {
+	return c.call(ctx, "kill session", controlTimeout, func(r *request) { r.reply(nil) })
+}

@@ -1,0 +1,187 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+func (c *cli) hostCommand() *cobra.Command {
+	return commandGroup("host", "List and remove hosts", c.hostListCommand(), c.hostRemoveCommand())
+}
+
+func (c *cli) hostListCommand() *cobra.Command {
+	var output format
+	cmd := &cobra.Command{
+		Use:   "ls",
+		Short: "List the hosts with their roles, addresses, versions and certificates",
+		Args:  cobra.NoArgs,
+		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
+			hosts, err := client.Hosts(ctx)
+			if err != nil {
+				return err
+			}
+			if output != asTable {
+				return c.encode(output, hosts)
+			}
+			c.printHosts(hosts)
+			return nil
+		}),
+	}
+	formatFlag(cmd, &output)
+	return c.remote(cmd)
+}
+
+func (c *cli) printHosts(hosts []api.HostInfo) {
+	t := table{whole: 2}
+	t.head("HOST", "ADDRESS", "ROLES", "PRODUCT", "VERSION", "HEARD", "CERTIFICATES")
+	for _, h := range hosts {
+		heard := "not yet"
+		if !h.Removed.IsZero() {
+			heard = "removed"
+		} else if h.LastContactMs >= 0 {
+			heard = (time.Duration(h.LastContactMs) * time.Millisecond).Round(time.Second).String() + " ago"
+		}
+		var certificates []string
+		for _, one := range h.Certificates {
+			certificates = append(certificates, one.Role)
+		}
+		t.row(plain(h.Name), plain(h.Address), plain(journal.JoinRoles(h.Roles, ",")), plain(strings.Join(h.Products, ",")),
+			plain(h.Version), plain(heard), plain(strings.Join(certificates, ",")))
+	}
+	c.printTable(t)
+	for _, h := range hosts {
+		if !h.Removed.IsZero() {
+			c.sayf("", "%s waits for its replacement: \"failoverd token create --replace %[1]s\" prints a new token", h.Name)
+		}
+	}
+}
+
+// hostRemoval has the flags that "host remove" and "token create --replace" share.
+type hostRemoval struct {
+	api.RemoveHostRequest
+	yes bool
+}
+
+func (r *hostRemoval) flags(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show how the host would be taken out")
+	yesFlag(cmd, &r.yes)
+}
+
+func (c *cli) hostRemoveCommand() *cobra.Command {
+	var r hostRemoval
+	cmd := &cobra.Command{
+		Use:   "remove NAME",
+		Short: "Take a living or lost host out, and revoke its certificates",
+		Long: `Takes the host out of its chain and of the watchers' cluster, ends its replication, and revokes
+all of its certificates. Then it names the secrets that the host knew. No acknowledged write is
+lost, and no data on the host is changed. A master must hand over first.
+
+It shows its steps and asks. After a failure or Ctrl-C the same command continues. Where several
+hosts have one name, give NAME@ADDRESS. To let another host take its place, or to give it a new
+address, run "failoverd token create --replace NAME" instead.`,
+		Example: `  failoverd host remove db3 --dry-run`,
+		Args:    cobra.ExactArgs(1),
+		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
+			r.Name = args[0]
+			_, err := c.removeHost(ctx, client, r)
+			return err
+		}),
+	}
+	r.flags(cmd)
+	return c.remote(cmd)
+}
+
+// removeHost shows the steps, asks, and has the leader take them.
+func (c *cli) removeHost(ctx context.Context, client *api.Client, r hostRemoval) (api.HostRemoval, error) {
+	if err := c.mayAsk(r.yes || r.DryRun, yesOrDryRun); err != nil {
+		return api.HostRemoval{}, err
+	}
+	preview := r.RemoveHostRequest
+	preview.DryRun = true
+	plan, err := c.awaitRemoval(ctx, client, preview)
+	if err != nil {
+		return plan, err
+	}
+	host := plan.Host
+	if len(plan.Steps) > 0 {
+		c.sayf("", "%s (%s, %s) is taken out:", host.Name, host.Address, journal.JoinRoles(host.Roles, " and "))
+	}
+	for _, step := range plan.Steps {
+		c.say("  - ", step)
+	}
+	c.sayNotes(plan.Notes, nil)
+	if r.DryRun {
+		c.saySecrets(plan)
+		c.println("dry run: nothing was changed")
+		return plan, nil
+	}
+	if err := c.confirmUnless(ctx, r.yes || len(plan.Steps) == 0, "Go ahead? A revocation cannot be undone."); err != nil {
+		return plan, err
+	}
+	r.Name = host.Name + "@" + host.Address // and no other host that gets the name meanwhile
+	done, err := c.awaitRemoval(ctx, client, r.RemoveHostRequest)
+	if err != nil {
+		cause := explainError(ctx, err)
+		return done, &exitError{code: exitUnknown, message: "the removal of " + host.Name + " is not finished: " + cause.message,
+			reasons: cause.reasons, hint: strings.TrimPrefix(cause.hint+"; the same command continues from here", "; ")}
+	}
+	c.sayNotes(done.Notes, plan.Notes)
+	c.printf("%s is removed\n", host.Name)
+	c.saySecrets(done)
+	return done, nil
+}
+
+// sayNotes prints the notes that were not said before.
+func (c *cli) sayNotes(notes, said []string) {
+	for _, note := range notes {
+		if !slices.Contains(said, note) {
+			c.say("note: ", note)
+		}
+	}
+}
+
+func (c *cli) saySecrets(r api.HostRemoval) {
+	if len(r.Secrets) > 0 {
+		c.sayf("", "If others may get at the disk of %s, change what it knew:", r.Host.Name)
+	}
+	for _, secret := range r.Secrets {
+		c.printf("  - %s:\n      %s\n", secret.What, secret.Change)
+	}
+}
+
+// removalTimeout is how long the plans of a removal may take.
+const removalTimeout = 5 * time.Minute
+
+// awaitRemoval repeats the request until it is done, or has shown its steps. It bears with a refusal that may pass, and with an election.
+func (c *cli) awaitRemoval(ctx context.Context, client *api.Client, ask api.RemoveHostRequest) (api.HostRemoval, error) {
+	said, all, refusals := "", newPatience(c.limit(removalTimeout)), newPatience(c.refusalTimeout())
+	for {
+		now, err := client.RemoveHost(ctx, ask)
+		switch passes := errors.Is(err, journal.ErrStale) || !ask.DryRun && api.IsRetryable(err); {
+		case passes && !refusals.over():
+			now.Waits = err.Error()
+		case err != nil, now.Done, ask.DryRun:
+			return now, err
+		case all.over():
+			return now, exitf(exitUnknown, "after %s it waits for this: %s", all.limit, now.Waits)
+		default:
+			refusals.renew()
+		}
+		if now.Waits != said {
+			said = now.Waits
+			c.say("  … ", said)
+		}
+		if !retry.Sleep(ctx, arrivalEvery) {
+			return now, ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package api
+
+import (
+	"context"
+
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// HostInfo describes a host.
+type HostInfo struct {
+	journal.HostRecord
+	// LastContactMs is the time since the leader last heard from it. It is -1 if the leader has not since its start.
+	LastContactMs int64 `json:"lastContactMs"`
+}
+
+// HostReport is what a host says about itself when it refreshes a certificate. Up to 0.3.0 it is empty.
+type HostReport struct {
+	Version string `json:"version,omitempty"`
+	// Operator is the certificate that "failoverd init" has left there, and HasCAKey says that ca.key is there too.
+	// Both count only from a watcher.
+	Operator *journal.Credential `json:"operator,omitempty"`
+	HasCAKey bool                `json:"hasCAKey,omitempty"`
+}
+
+// RemoveHostRequest takes a host out. Repeat it until the answer is Done.
+type RemoveHostRequest struct {
+	// Name is NAME, or NAME@ADDRESS where several hosts have one name.
+	Name string `json:"name"`
+	// Replace keeps the host's entry in the inventory, and asks for a token with which another host takes its place. For is that token's.
+	Replace bool   `json:"replace,omitempty"`
+	For     string `json:"for,omitempty"`
+	DryRun  bool   `json:"dryRun,omitempty"`
+}
+
+// HostRemoval says how far the removal of a host is.
+type HostRemoval struct {
+	Host journal.HostRecord `json:"host"`
+	// Steps are what was left to do when the request came.
+	Steps []string `json:"steps"`
+	// Waits says what the removal waits for, unless it is Done.
+	Waits string   `json:"waits,omitempty"`
+	Done  bool     `json:"done"`
+	Notes []string `json:"notes,omitempty"`
+	// Secrets are those that the host knew.
+	Secrets []KnownSecret `json:"secrets,omitempty"`
+	// Token is the one for the replacement.
+	Token *TokenInfo `json:"token,omitempty"`
+}
+
+// KnownSecret names a secret that a removed host knew, and how to change it.
+type KnownSecret struct {
+	What   string `json:"what"`
+	Change string `json:"change"`
+}
+
+// Hosts lists the hosts by name.
+func (c *Client) Hosts(ctx context.Context) ([]HostInfo, error) {
+	return get[[]HostInfo](ctx, c, "/v1/hosts", nil)
+}
+
+// RemoveHost takes the next steps of a host's removal. It is safe to retry.
+func (c *Client) RemoveHost(ctx context.Context, ask RemoveHostRequest) (HostRemoval, error) {
+	return call[HostRemoval](ctx, c, "/v1/hosts/remove", ask, false)
+}

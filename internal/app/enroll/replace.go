@@ -1,0 +1,65 @@
+package enroll
+
+import (
+	"net"
+	"net/netip"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/config"
+)
+
+// isGone reports whether address is an IP address that none of the interfaces has. It has changed, or belongs to a NAT.
+func isGone(address string, interfaces []net.Addr) bool {
+	ip, err := netip.ParseAddr(address)
+	return err == nil && !slices.ContainsFunc(interfaces, func(own net.Addr) bool {
+		network, is := own.(*net.IPNet)
+		return is && network.IP.Equal(ip.AsSlice())
+	})
+}
+
+// succeed gives the host the name of the one that the token replaces. Only such a token may give it another address.
+func (e *enrollment) succeed(grant api.Grant) error {
+	switch e.replaces = grant.Replaces != ""; {
+	case e.replaces && e.named && e.Name != grant.Replaces:
+		return refusef("the token replaces %s, and this host has the name %s", grant.Replaces, e.Name).
+			WithHelp("use it on a host that has not enrolled, without --name")
+	case e.replaces:
+		e.Name = grant.Replaces
+	case e.goneAddress != "":
+		return refusef("%s has enrolled with the address %s, which none of its interfaces has", e.Name, e.goneAddress).
+			WithHelp("for a new address, take a token of \"failoverd token create --replace %s\". Behind a NAT, give --address %s",
+				e.Name, e.goneAddress)
+	}
+	return nil
+}
+
+// keptFiles returns the files that a watcher which replaces itself keeps, with its new address, and without the revoked operator's
+// certificate. Everything else in them stays as a person may have edited it.
+func (h *host) keptFiles() (files []file) {
+	edit := func(name string, change func(string) string) {
+		text, err := os.ReadFile(etc(name))
+		info, unknown := os.Stat(etc(name))
+		if err == nil && unknown == nil {
+			files = append(files, file{etc(name), change(string(text)), info.Mode().Perm()})
+		}
+	}
+	if before, err := config.Load(etc("watcher.yaml")); err == nil { // else the step that checks it says what is wrong
+		former, _, _ := net.SplitHostPort(before.Raft.Advertise)
+		edit("watcher.yaml", func(text string) string { return withAddress(text, former, h.Address) })
+	}
+	edit("client.yaml", strings.NewReplacer(": "+operator+".crt", ": watcher.crt", ": "+operator+".key", ": watcher.key").Replace)
+	return files
+}
+
+// withAddress returns a watcher's configuration with another address before its two ports.
+func withAddress(text, former, address string) string {
+	for _, port := range []string{apiPort, raftPort} {
+		text = regexp.MustCompile(`([^\w.-])`+regexp.QuoteMeta(net.JoinHostPort(former, port))+`\b`).
+			ReplaceAllString(text, "${1}"+net.JoinHostPort(address, port))
+	}
+	return text
+}

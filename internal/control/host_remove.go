@@ -1,0 +1,194 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+)
+
+// Voters changes the members of the Raft cluster.
+type Voters interface {
+	// Remove takes out a watcher that does not lead.
+	Remove(ctx context.Context, id string) error
+	// Transfer hands the leadership to a watcher, or to any other if to is empty.
+	Transfer(ctx context.Context, to string) error
+}
+
+// hostRemoval is one request to remove a host. Its steps are made anew from the journal and the facts, so the same request continues.
+type hostRemoval struct {
+	*Service
+	by    Caller
+	ask   api.RemoveHostRequest
+	reply api.HostRemoval
+	steps []removalStep
+}
+
+// removalStep is one change. If it returns what it waits for, the request ends there and is to be repeated.
+type removalStep func(context.Context) (waits string, err error)
+
+func (r *hostRemoval) add(text string, do removalStep) {
+	r.steps, r.reply.Steps = append(r.steps, do), append(r.reply.Steps, text)
+}
+
+func (r *hostRemoval) note(format string, args ...any) {
+	r.reply.Notes = append(r.reply.Notes, fmt.Sprintf(format, args...))
+}
+
+// RemoveHost takes a host out of its chain and of the cluster, and revokes its certificates. An error with the code Stale may pass.
+func (s *Service) RemoveHost(ctx context.Context, by Caller, ask api.RemoveHostRequest) (api.HostRemoval, error) {
+	if s.installation == nil {
+		return api.HostRemoval{}, api.Errorf(api.Refused, "the hosts of this installation were set up with files, and have not enrolled").
+			WithHelp("use \"failoverd apply\", \"failoverd watchers remove\" and \"failoverd tls revoke\": see docs/hosts.md")
+	}
+	if err := s.checkMembers(journal.Revocation{}); err != nil {
+		return api.HostRemoval{}, err
+	}
+	state := s.watcher.State()
+	hosts := hostsOf(state, s.cluster.Watchers())
+	host, err := hosts.find(ask.Name)
+	if err != nil {
+		return api.HostRemoval{}, err
+	}
+	r := &hostRemoval{Service: s, by: by, ask: ask, reply: api.HostRemoval{Host: host, Steps: []string{}, Secrets: secretsOf(state, host)}}
+	if err := r.plan(ctx, state, hosts); err != nil || ask.DryRun {
+		return r.reply, err
+	}
+	if err := s.recordHost(ctx, by, host); err != nil { // the steps take away what a host without a record is known by
+		return r.reply, err
+	}
+	for _, step := range r.steps {
+		if r.reply.Waits, err = step(ctx); err != nil || r.reply.Waits != "" {
+			return r.reply, err
+		}
+	}
+	r.reply.Done = true
+	return r.reply, nil
+}
+
+// plan makes the steps, or refuses.
+func (r *hostRemoval) plan(ctx context.Context, state *journal.State, hosts hostList) error {
+	host := r.reply.Host
+	var token *api.TokenRequest
+	if r.ask.Replace {
+		request, err := r.replacement(state)
+		if err != nil {
+			return err
+		}
+		token = &request
+	}
+	member, err := r.planHandOver()
+	if err != nil {
+		return err
+	}
+	for _, product := range productsServedBy(state, host) {
+		if err := r.planServer(ctx, product); err != nil {
+			return err
+		}
+	}
+	if member {
+		r.add("take the watcher "+host.Name+" out of the cluster", func(ctx context.Context) (string, error) {
+			return "", r.voters.Remove(ctx, host.Name)
+		})
+	}
+	r.planLockOut(hosts, token)
+	return nil
+}
+
+// planHandOver checks that the cluster can do without the host's watcher, and adds the step with which it stops leading.
+func (r *hostRemoval) planHandOver() (member bool, err error) {
+	host, all := r.reply.Host, r.cluster.Watchers()
+	others := slices.DeleteFunc(slices.Clone(all), func(w api.Watcher) bool { return w.ID == host.Name && host.Has(journal.WatcherHost) })
+	left := api.Status{Watcher: r.cluster.ID(), Leads: true, Watchers: others}.Answering()
+	switch {
+	case len(others) == len(all):
+		return false, nil
+	case len(others) == 0:
+		return false, api.Errorf(api.Refused, "%s is the only watcher", host.Name).
+			WithHelp("enroll another one first: \"failoverd token create --role watcher\"")
+	case left.Storing() <= left.Voters()/2:
+		return false, api.Errorf(api.Stale, "without %s the watchers would have no majority: %s", host.Name, left.Missing()).
+			WithHelp("bring those back first, or remove them: \"failoverd host remove NAME\"")
+	case left.Voters() < 3:
+		r.note("Until there are three watchers again, a failover needs all that are left.")
+	}
+	if host.Name == r.cluster.ID() {
+		r.add("hand the leadership to another watcher", func(ctx context.Context) (string, error) {
+			return "another watcher takes the leadership", r.voters.Transfer(ctx, "")
+		})
+	}
+	return true, nil
+}
+
+// lockOutTimeout limits the last step, which goes on when it has revoked its own caller.
+const lockOutTimeout = 10 * time.Second
+
+// planLockOut adds the last step: the revocations, and the token for the replacement if token is not nil.
+func (r *hostRemoval) planLockOut(hosts hostList, token *api.TokenRequest) {
+	host := r.reply.Host
+	var revocations []journal.Revocation
+	var texts []string
+	if host.Removed.IsZero() {
+		revocations = revocationsOf(host, hosts, r.clock.Now())
+		var owners []string
+		for _, one := range revocations {
+			owners = append(owners, one.Owner())
+		}
+		texts = append(texts, "revoke its tokens, and the certificates of "+strings.Join(owners, ", "))
+	}
+	if token != nil {
+		texts = append(texts, "create a token for the next "+host.Name+", as "+journal.JoinRoles(token.Roles, " and "))
+	}
+	if own := r.by.Credential(); own != nil && slices.ContainsFunc(revocations, func(v journal.Revocation) bool { return v.Covers(*own) }) {
+		r.note("This revokes the certificate that you use now. Commands go on working on the other watchers.")
+	}
+	r.reply.Steps = append(r.reply.Steps, texts...)
+	r.steps = append(r.steps, func(ctx context.Context) (string, error) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lockOutTimeout)
+		defer cancel()
+		if err := r.lockOut(ctx, revocations); err != nil || token == nil {
+			return "", err
+		}
+		by := r.by
+		if !r.isValid(by.Credential()) { // a token ends with the certificate of its creator
+			by.Identity = pki.Identity{}
+		}
+		info, err := r.createToken(ctx, by, *token, replacedIn(r.watcher.State(), token.Product, host.Name))
+		r.reply.Token = &info
+		return "", err
+	})
+}
+
+// lockOut commits the revocations, takes the host's tokens back, and records that it is removed.
+func (r *hostRemoval) lockOut(ctx context.Context, revocations []journal.Revocation) error {
+	r.hostsMu.Lock()
+	defer r.hostsMu.Unlock()
+	host := r.reply.Host
+	for _, one := range revocations {
+		if err := r.checkMembers(one); err != nil {
+			return err
+		}
+		if err := r.commit(ctx, r.by, journal.Command{Revoke: &one}); err != nil {
+			return err
+		}
+	}
+	for _, token := range r.watcher.State().Tokens {
+		replaces := token.Host == nil && token.Replaces != nil && token.Replaces.Name == host.Name &&
+			(token.Product == "" || slices.Contains(host.Products, token.Product))
+		if replaces || token.Host != nil && host.Is(enrolledBy(token)) {
+			if err := r.RevokeToken(ctx, r.by, token.ID()); err != nil {
+				return err
+			}
+		}
+	}
+	if !host.Removed.IsZero() {
+		return nil
+	}
+	host.Removed = r.clock.Now().UTC()
+	return r.commit(ctx, r.by, journal.Command{Host: &host})
+}

@@ -1,0 +1,80 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// replacement returns the request for the token with which another host gets the removed one's roles.
+func (r *hostRemoval) replacement(state *journal.State) (api.TokenRequest, error) {
+	host := r.reply.Host
+	products := productsServedBy(state, host)
+	if len(products) == 0 {
+		products = host.Products
+	}
+	if len(products) > 1 {
+		return api.TokenRequest{}, api.Errorf(api.Refused, "%s serves %s, and a token is for one product", host.Name,
+			strings.Join(products, " and ")).WithHelp("run \"failoverd host remove %s\", and create tokens with --role and --product", host.Name)
+	}
+	ask := api.TokenRequest{Roles: host.Roles, Product: cmp.Or(products...), For: r.ask.For}
+	if slices.ContainsFunc(host.Certificates, func(c journal.Credential) bool {
+		return c.Role == pki.RoleFollower && !slices.Equal(c.Products, products)
+	}) {
+		ask.Roles = slices.DeleteFunc(slices.Clone(ask.Roles), func(role journal.HostRole) bool { return role == journal.WebHost })
+		r.note("The web server of %s follows other products, and needs a token of its own: \"failoverd token create --role web\".", host.Name)
+	}
+	_, _, err := checkTokenRequest(ask)
+	return ask, err
+}
+
+// replacedIn describes the named host for the token of its replacement.
+func replacedIn(state *journal.State, product, name string) *journal.Replaced {
+	replaced := &journal.Replaced{Name: name}
+	if p := state.Products[product]; p != nil {
+		server, _ := p.Chain.Server(name)
+		replaced.UUID = server.UUID
+	}
+	return replaced
+}
+
+// inherits reports whether the inventory's entry waits for the host that uses the token. One that is back in rotation does not.
+func inherits(token journal.Token, server topology.Server) bool {
+	return token.Replaces != nil && token.Replaces.Name == server.Name && server.Standing != topology.In && server.Seat != topology.Master
+}
+
+// takeOver takes the next step by which an enrolled server gets the entry of the one that it replaces: first the address, then the end
+// of the maintenance. It returns what it has done, or "" if neither is due.
+func (s *Service) takeOver(ctx context.Context, by Caller, token journal.Token, server topology.Server) (done string, err error) {
+	state := s.watcher.State()
+	p := state.Products[token.Product]
+	if p == nil {
+		return "", nil
+	}
+	entry, known := p.Chain.Server(server.Name)
+	zone := cmp.Or(server.Zone, entry.Zone)
+	switch {
+	case !known || !inherits(token, entry):
+		return "", nil
+	case entry.Addr() != server.Addr() || entry.Zone != zone:
+		chain := p.Chain
+		entry.Host, entry.Port, entry.Zone = server.Host, server.Port, zone
+		chain.Servers = slices.Clone(chain.Servers)
+		chain.Servers[placeIn(chain, entry)] = entry
+		return server.Name + " has its new address in the inventory", s.enter(ctx, by, state, chain, func(findings []api.Finding) error {
+			// A former master may have commits that nobody acknowledged. The rules save them, as after any return.
+			findings = slices.DeleteFunc(slices.Clone(findings), func(f api.Finding) bool { return f.Check == topology.ReqErrant })
+			return refuseEnrolled(findings, chain, server.Name)
+		})
+	case entry.Standing == topology.Maintenance:
+		_, err := s.Maintenance(ctx, by, token.Product, api.MaintenanceRequest{Server: server.Name, End: true, Reason: "it has enrolled"})
+		return server.Name + " leaves its maintenance", err
+	}
+	return "", nil
+}

@@ -1,0 +1,198 @@
+package control
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// hostList has each machine once.
+type hostList []journal.HostRecord
+
+// hostsOf returns the journal's records, completed by the tokens, the cluster and the inventory. So it also has the hosts that have
+// not refreshed since an upgrade, and those that were set up with files.
+func hostsOf(state *journal.State, watchers []api.Watcher) hostList {
+	hosts := hostList(slices.Clone(state.Hosts))
+	for _, token := range state.Tokens {
+		if token.Host != nil && !token.Revoked {
+			hosts.addLiving(enrolledBy(token))
+		}
+	}
+	for _, w := range watchers {
+		address, _, _ := net.SplitHostPort(w.Raft) // Raft has accepted it
+		hosts.addLiving(journal.HostRecord{Name: w.ID, Address: address, Roles: []journal.HostRole{journal.WatcherHost}})
+	}
+	for _, product := range state.Names() {
+		for _, server := range state.Products[product].Chain.Servers {
+			hosts.add(hostOfServer(product, server)) // the entry of a removed host waits for its replacement
+		}
+	}
+	return hosts
+}
+
+// add joins part to the record of its machine, and returns that.
+func (l *hostList) add(part journal.HostRecord) *journal.HostRecord {
+	at := slices.IndexFunc(*l, part.Is)
+	if at < 0 {
+		at, *l = len(*l), append(*l, journal.HostRecord{})
+	}
+	(*l)[at] = (*l)[at].With(part)
+	return &(*l)[at]
+}
+
+// addLiving is add for what no removed host has. The record of such a one gives way.
+func (l *hostList) addLiving(part journal.HostRecord) *journal.HostRecord {
+	*l = slices.DeleteFunc(*l, func(h journal.HostRecord) bool { return !h.Removed.IsZero() && h.Is(part) })
+	return l.add(part)
+}
+
+// find returns the host that a person means by NAME or NAME@ADDRESS.
+func (l hostList) find(name string) (journal.HostRecord, error) {
+	found := slices.DeleteFunc(slices.Clone(l), func(h journal.HostRecord) bool { return h.Name != name && h.Name+"@"+h.Address != name })
+	if living := slices.DeleteFunc(slices.Clone(found), func(h journal.HostRecord) bool { return !h.Removed.IsZero() }); len(living) > 0 {
+		found = living
+	}
+	switch len(found) {
+	case 0:
+		return journal.HostRecord{}, api.Errorf(api.NotFound, "there is no host %q", printable.Name(name)).
+			WithHelp("\"failoverd host ls\" lists them")
+	case 1:
+		return found[0], nil
+	}
+	var names []string
+	for _, h := range found {
+		names = append(names, h.Name+"@"+h.Address)
+	}
+	return journal.HostRecord{}, api.Errorf(api.Refused, "%d hosts have the name %s", len(found), name).
+		WithHelp("give one of %s", strings.Join(names, ", "))
+}
+
+// enrolledBy describes the host that has used a token.
+func enrolledBy(token journal.Token) journal.HostRecord {
+	used := token.Host
+	host := journal.HostRecord{Name: used.Name, Address: used.Address, Roles: used.Roles}
+	for _, role := range slices.Sorted(maps.Keys(used.Keys)) {
+		products := api.CertificateFor(role, token.Product, used.Name, used.Address).Products
+		host = host.With(journal.HostRecord{Name: used.Name, Products: products,
+			Certificates: []journal.Credential{{Role: role, Name: used.Name, Products: products, Key: used.Keys[role], Since: used.At}}})
+	}
+	return host
+}
+
+func hostOfServer(product string, server topology.Server) journal.HostRecord {
+	role := journal.DatabaseHost
+	if server.Seat == topology.Dump {
+		role = journal.DumpHost
+	}
+	return journal.HostRecord{Name: server.Name, Address: server.Host, Roles: []journal.HostRole{role}, Products: []string{product}}
+}
+
+// hostOfCertificate describes the machine that has a certificate, without its address.
+func hostOfCertificate(id pki.Identity) journal.HostRecord {
+	roles := map[string][]journal.HostRole{pki.RoleWatcher: {journal.WatcherHost}, pki.RoleGuard: {journal.DatabaseHost},
+		pki.RoleDump: {journal.DumpHost}, pki.RoleFollower: {journal.WebHost}}
+	return journal.HostRecord{Name: id.Name, Roles: roles[id.Role], Products: id.Products,
+		Certificates: []journal.Credential{CredentialOf(id)}}
+}
+
+// maxHostCertificates bounds the record of web servers that all have one name. A revocation by that name covers the others.
+const maxHostCertificates = 32
+
+// NoteHost records the caller's certificate with its host, and what that reports, if any of it is new.
+func (s *Service) NoteHost(ctx context.Context, by Caller, report api.HostReport) error {
+	s.hostsMu.Lock()
+	defer s.hostsMu.Unlock()
+	state := s.watcher.State()
+	if state.IsRevoked(CredentialOf(by.Identity)) { // its host was removed while the request was on its way
+		return nil
+	}
+	hosts, part := hostsOf(state, s.cluster.Watchers()), hostOfCertificate(by.Identity)
+	if !slices.ContainsFunc(hosts, part.Is) {
+		part.Address = by.From
+	}
+	isWatcher := by.Identity.Role == pki.RoleWatcher
+	if o := report.Operator; isWatcher && o != nil && o.Role == pki.RoleOperator && isName(o.Name) && !state.IsRevoked(*o) {
+		part.Certificates = append(part.Certificates, *o)
+	}
+	host := hosts.addLiving(part)
+	host.Address, host.Version = cmp.Or(host.Address, by.From), printable.Name(report.Version)
+	if isWatcher {
+		host.HasCAKey = report.HasCAKey
+	}
+	host.Certificates = slices.DeleteFunc(host.Certificates, state.IsRevoked)
+	if len(host.Certificates) > maxHostCertificates {
+		return nil
+	}
+	return s.recordHost(ctx, by, *host)
+}
+
+// recordHost commits the record unless the journal has it.
+func (s *Service) recordHost(ctx context.Context, by Caller, host journal.HostRecord) error {
+	entry := journal.Command{Host: &host}
+	if slices.ContainsFunc(s.watcher.State().Hosts, func(h journal.HostRecord) bool {
+		return h.Name == host.Name && bytes.Equal(journal.Command{Host: &h}.Encode(), entry.Encode()) // equal times may differ in memory
+	}) {
+		return nil
+	}
+	return s.commit(ctx, by, entry)
+}
+
+// Contact says when a certificate was last shown to this watcher.
+type Contact struct {
+	pki.Identity
+	At time.Time
+}
+
+// Hosts lists the hosts by name, with the certificates that are not revoked. A removed one is listed while it waits for its replacement.
+func (s *Service) Hosts(contacts []Contact) []api.HostInfo {
+	state, watchers, now := s.watcher.State(), s.cluster.Watchers(), s.clock.Now()
+	out := []api.HostInfo{}
+	for _, host := range hostsOf(state, watchers) {
+		if !host.Removed.IsZero() && len(productsServedBy(state, host)) == 0 {
+			continue
+		}
+		host.Certificates = slices.DeleteFunc(slices.Clone(host.Certificates), state.IsRevoked)
+		info := api.HostInfo{HostRecord: host, LastContactMs: -1}
+		heard := func(ms int64) {
+			if ms >= 0 && (info.LastContactMs < 0 || ms < info.LastContactMs) {
+				info.LastContactMs = ms
+			}
+		}
+		for _, c := range contacts {
+			if c.Name == host.Name && !pki.IsPerson(c.Role) && host.Is(hostOfCertificate(c.Identity)) {
+				heard(max(0, now.Sub(c.At).Milliseconds()))
+			}
+		}
+		for _, w := range watchers {
+			if mine := host.Has(journal.WatcherHost) && w.ID == host.Name; mine && w.ID == s.cluster.ID() {
+				heard(0)
+			} else if mine {
+				heard(w.LastContactMs)
+			}
+		}
+		out = append(out, info)
+	}
+	slices.SortFunc(out, func(a, b api.HostInfo) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Address, b.Address))
+	})
+	return out
+}
+
+// productsServedBy returns the products whose inventory has the host's MySQL server.
+func productsServedBy(state *journal.State, host journal.HostRecord) []string {
+	return slices.DeleteFunc(slices.Clone(host.Products), func(product string) bool {
+		p := state.Products[product]
+		return p == nil || placeIn(p.Chain, topology.Server{Name: host.Name}) < 0
+	})
+}

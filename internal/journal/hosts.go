@@ -1,0 +1,84 @@
+package journal
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+)
+
+// HostRecord is what belongs to one machine. Watchers up to 0.3.0 do not know it: a host's next refresh records it again.
+type HostRecord struct {
+	Name    string     `json:"name"`
+	Address string     `json:"address"`
+	Roles   []HostRole `json:"roles"`
+	// Products are those of its MySQL server and of its certificates.
+	Products     []string     `json:"products,omitempty"`
+	Certificates []Credential `json:"certificates,omitempty"`
+	// Version is that of its failoverd, empty up to 0.3.0. HasCAKey says that ca.key lies there.
+	Version  string `json:"version,omitempty"`
+	HasCAKey bool   `json:"hasCAKey,omitempty"`
+	// Removed is when the host was taken out. The record then stays for TokenKept, so that another host can get its roles.
+	Removed time.Time `json:"removed,omitzero"`
+}
+
+// maxHosts bounds the records, for the whole state is one Raft snapshot.
+const maxHosts = 10_000
+
+// Is reports whether both describe one machine. The name alone does not say so: two products may each have a db1.
+func (h HostRecord) Is(other HostRecord) bool {
+	return h.Name == other.Name && (h.Address == other.Address || h.Has(WatcherHost) && other.Has(WatcherHost) ||
+		slices.ContainsFunc(h.Products, func(product string) bool { return slices.Contains(other.Products, product) }) ||
+		slices.ContainsFunc(h.Certificates, func(c Credential) bool { return other.HasKey(c.Key) }))
+}
+
+// Has reports whether the host has the role.
+func (h HostRecord) Has(role HostRole) bool { return slices.Contains(h.Roles, role) }
+
+// HasKey reports whether one of the host's certificates is for the key.
+func (h HostRecord) HasKey(key string) bool {
+	return slices.ContainsFunc(h.Certificates, func(c Credential) bool { return c.Key == key })
+}
+
+// With adds what part says about the same machine. Of two addresses, part's wins.
+func (h HostRecord) With(part HostRecord) HostRecord {
+	h.Name, h.Address = part.Name, cmp.Or(part.Address, h.Address)
+	dump := h.Has(DumpHost) || part.Has(DumpHost)
+	h.Roles = slices.DeleteFunc(slices.Clone(HostRoles), func(role HostRole) bool {
+		return !h.Has(role) && !part.Has(role) || role == DatabaseHost && dump
+	})
+	h.Products = slices.Compact(slices.Sorted(slices.Values(slices.Concat(h.Products, part.Products))))
+	h.Certificates = slices.Clone(h.Certificates)
+	for _, c := range part.Certificates {
+		if at := slices.IndexFunc(h.Certificates, func(known Credential) bool { return known.Key == c.Key }); at < 0 {
+			h.Certificates = append(h.Certificates, c)
+		} else if c.Expires.After(h.Certificates[at].Expires) {
+			h.Certificates[at] = c
+		}
+	}
+	return h
+}
+
+// isOver reports whether the record is of no more use: the host was removed long ago, or all of its certificates have expired.
+func (h HostRecord) isOver(now time.Time) bool {
+	if !h.Removed.IsZero() {
+		return now.After(h.Removed.Add(TokenKept))
+	}
+	return len(h.Certificates) > 0 &&
+		!slices.ContainsFunc(h.Certificates, func(c Credential) bool { return c.Expires.IsZero() || c.Expires.After(now) })
+}
+
+// host puts a record in the place of the earlier ones of its machine.
+func (s *State) host(index uint64, c Command) error {
+	record := *c.Host
+	kept := slices.DeleteFunc(slices.Clone(s.Hosts), func(h HostRecord) bool { return h.Is(record) || h.isOver(c.At) })
+	if len(kept) >= maxHosts {
+		return errors.New("there are too many hosts: \"failoverd host remove\" forgets those that are gone")
+	}
+	s.Hosts = append(kept, record)
+	if !record.Removed.IsZero() {
+		s.record(Entry{ID: index, At: c.At, What: "removed " + record.Name, Actor: c.Actor, Via: c.Via,
+			Why: record.Address + " as " + JoinRoles(record.Roles, " and ")})
+	}
+	return nil
+}

@@ -1,0 +1,104 @@
+package promote
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Removal is the way of a replica out of its chain when its host is removed.
+type Removal struct {
+	Server string
+	// Replaced says that the server keeps its entry in the inventory, for the host that replaces it.
+	Replaced bool
+}
+
+// Requests lists what must be done before the plan ForRelease, so that no seat and no acknowledgement depends on the server.
+// Each request is planned when the one before it is done.
+func (r Removal) Requests(c topology.Case) (requests []Request) {
+	p, chain := c.Digest(), c.Chain
+	server, _ := chain.Server(r.Server)
+	if server.Seat == topology.Candidate && !r.Replaced {
+		var heirs []Request
+		for _, s := range chain.Servers {
+			if s.Seat == topology.Slave {
+				heirs = append(heirs, Request{Verb: VerbMakeCandidate, Product: chain.Product, Server: s.Name})
+			}
+		}
+		if heir := Accepted(c, nil, heirs...); heir != nil {
+			heirs = []Request{*heir}
+		}
+		requests = heirs[:min(1, len(heirs))]
+	}
+	inRotation := server.Standing == topology.In || server.Standing == topology.Out
+	switch acks := chain.IsAcker(r.Server); {
+	case p.Up(r.Server) && (acks || inRotation):
+		return append(requests, Request{Verb: VerbMaintenance, Product: chain.Product, Server: r.Server})
+	case acks && !r.keepsAcking(p):
+		return append(requests, Request{Verb: VerbMarkDead, Product: chain.Product, Server: r.Server})
+	}
+	return requests
+}
+
+// keepsAcking says that the server is lost and the only acker. Its replacement inherits that place, as a server with an empty disk does.
+func (r Removal) keepsAcking(p *topology.Assessment) bool {
+	others := topology.AckerChange{Drop: []string{r.Server}}.Set(p.Chain.Ackers)
+	return r.Replaced && !p.Alive(r.Server) && len(others) == 0
+}
+
+// Sessions returns the server's replication sessions at the other servers, by source. That of a lost host stays open for minutes.
+func (r Removal) Sessions(c topology.Case) (sources []string, semiSync bool) {
+	p := c.Digest()
+	server, _ := c.Chain.Server(r.Server)
+	for _, source := range c.Chain.Servers {
+		facts, _ := p.Facts(source.Name)
+		if facts == nil || !p.Up(source.Name) {
+			continue
+		}
+		if sessions := sessionsOf(server, *facts); len(sessions) > 0 {
+			sources = append(sources, source.Name)
+			semiSync = semiSync || slices.ContainsFunc(sessions, func(s topology.Replica) bool { return s.SemiSync })
+		}
+	}
+	return sources, semiSync
+}
+
+// ForDismissal plans the end of a silent server's replication sessions. One that runs after all connects again, and shows by that.
+func (r Removal) ForDismissal(c topology.Case, actor string) (*Plan, error) {
+	return r.plan(c, append(r.dismissals(c), Step{Goal: Published, Lenient: true}), actor), nil
+}
+
+// ForRelease plans that the server's replication ends. It goes into maintenance, so that no repair takes it back.
+func (r Removal) ForRelease(c topology.Case, actor string) (*Plan, error) {
+	p, chain := c.Digest(), c.Chain
+	server, known := chain.Server(r.Server)
+	if !known || server.Seat == topology.Master || !p.Up(chain.Master()) || len(r.Requests(c)) > 0 {
+		return nil, Refusal{[]string{fmt.Sprintf("the writes of %s may depend on %s by now", chain.Product, r.Server)}}
+	}
+	var steps []Step
+	if p.Up(r.Server) {
+		if steps = releaseReplica(p, r.Server, false); len(steps) > 0 {
+			steps = append(steps, Step{Goal: Detached, Server: r.Server, Lenient: true})
+		}
+	} else if !p.Alive(r.Server) && !chain.IsAcker(r.Server) {
+		steps = []Step{{Goal: Disarmed, Server: r.Server, Dead: true}}
+	}
+	if server.Standing != topology.Quarantined {
+		steps = append(steps, Step{Goal: Standing, Server: r.Server, Standing: topology.Maintenance, Why: "its host was taken out by " + actor})
+	}
+	return r.plan(c, slices.Concat(steps, []Step{{Goal: Published, Lenient: true}}, r.dismissals(c)), actor), nil
+}
+
+func (r Removal) dismissals(c topology.Case) (steps []Step) {
+	sources, _ := r.Sessions(c)
+	for _, source := range sources {
+		steps = append(steps, Step{Goal: Dismissed, Server: source, Others: []string{r.Server}, Lenient: true})
+	}
+	return steps
+}
+
+func (r Removal) plan(c topology.Case, steps []Step, actor string) *Plan {
+	return &Plan{Product: c.Chain.Product, Kind: Release, Epoch: c.Chain.Epoch, Rule: topology.RuleOperator, Actor: actor,
+		Why: "removal of the host " + r.Server, Steps: steps, Commit: len(steps)}
+}

@@ -1,0 +1,39 @@
+package promote
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// reconnectTime is how long a replica that runs is given to connect again. Its first try is at once.
+const reconnectTime = time.Second
+
+// dismissed kills the dump threads of the step's other servers. A later look shows which of them have connected again.
+func dismissed(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.look(ctx)
+	if err != nil {
+		return "", err
+	}
+	var sessions []topology.Replica
+	for _, name := range s.step.Others {
+		replica, _ := s.chain.Server(name)
+		sessions = append(sessions, sessionsOf(replica, facts)...)
+	}
+	if len(sessions) == 0 {
+		return "", nil
+	}
+	for _, session := range sessions {
+		if err := server.KillSession(ctx, session.Session); err != nil {
+			return "", err
+		}
+	}
+	return "", s.Pause(ctx, reconnectTime)
+}
+
+// sessionsOf returns the dump threads that a source has for the replica.
+func sessionsOf(replica topology.Server, source topology.Facts) []topology.Replica {
+	return slices.DeleteFunc(slices.Clone(source.Replicas), func(r topology.Replica) bool { return r.UUID == "" || r.UUID != replica.UUID })
+}
