@@ -45,6 +45,8 @@ func TestTheTrafficShowsNoPasswordAndNoRow(t *testing.T) {
 	}
 	run("resume", s.Product)
 	await(candidate, "SELECT 1 FROM performance_schema.replication_connection_configuration WHERE SSL_ALLOWED = 'YES'")
+	// The master goes on sending to the closed connection for a moment.
+	await(master, "SELECT 1 FROM performance_schema.threads WHERE CONNECTION_TYPE = 'TCP/IP' HAVING COUNT(*) = 0")
 	e2e.AwaitHealthy(t, s)
 	require.EqualValues(t, 1, e2e.Must(s.Status(ctx)).Epoch)
 	ofPlainLink := traffic.Count("SELECT")
