@@ -24,17 +24,30 @@ func (t *trial) upgradeUnchanged() {
 	t.assertPromotions()
 }
 
-// upgradeEnrolled upgrades an installation that 0.3.0 has set up with its own init and enroll.
+// upgradeEnrolled upgrades an installation that 0.3.0 has set up with its own init and enroll, and then uses the later commands.
 func upgradeEnrolled(t *trial) {
-	t.setUpAsThePageSays()
-	t.createShop(t.db(1))
-	t.ledger = startLedger(t.site, proxy)
-	t.awaitWrites()
-	t.mark()
+	t.setUpWithShop()
 	t.upgradeUnchanged()
-	t.run(t.desk(), "failoverd doctor shop")
+	t.Log(t.run(t.desk(), "failoverd doctor shop"))
 	t.each(t.site.Hosts, "systemctl start failoverd-refresh")
 	t.assertCommandsNeedNoFlags(t.site.Hosts...)
+	t.assertWhole()
+
+	logIn := `MYSQL_PWD=$(cat /etc/failoverd/secrets/control) mysql --no-defaults -h "$DB1" -u failoverd -e 'DO 0'`
+	t.run(t.db(3), logIn)
+	t.Log(t.run(t.db(1), asRoot+"failoverd passwords rotate shop --yes"))
+	said, _ := t.try(t.db(3), logIn)
+	assert.Contains(t, said, "Access denied", "the password that 0.3.0 has made")
+	t.assertNoClientError()
+	t.awaitScript(t.desk(), "failoverd backup now shop")
+
+	t.Log(t.run(t.db(1), asRoot+"failoverd host remove db3 --yes"))
+	t.chain = []*Host{t.db(1), t.db(2), t.db(4)}
+	t.assertRevoked(t.db(3), "/etc/failoverd", "watcher", "guard")
+	t.leave(t.db(3), "")
+	assert.Empty(t, t.run(t.db(3), "systemctl list-units --no-legend --state active,activating 'failoverd*'"))
+	assert.Len(t, t.hosts(), 3)
+	t.awaitHealthy()
 	t.switchover()
 	t.assertPromotions(promote.Switchover)
 }
