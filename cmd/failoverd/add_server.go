@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/doctor"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -240,11 +241,14 @@ func (c *cli) repairNewcomer(ctx context.Context, a addition) (repaired bool, er
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
+	if err == nil {
+		credentials, err = c.productCredentials(ctx, a.product, credentials)
+	}
 	if err != nil {
 		return false, err
 	}
 	alone := topology.Chain{Product: a.product, Policy: topology.DefaultPolicy(), Servers: []topology.Server{a.server}}
-	remedies, fixes := doctor.PlanRemedies(ctx, []topology.Chain{alone}, credentials)
+	remedies, fixes := doctor.PlanRemedies(ctx, []topology.Chain{alone}, map[string]mysql.Credentials{a.product: credentials})
 	if fixes == 0 {
 		return false, nil
 	}

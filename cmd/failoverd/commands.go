@@ -32,8 +32,8 @@ func (c *cli) addCommands(root *cobra.Command) {
 		append(append([]*cobra.Command{c.backupRunCommand()}, c.snapshotCommands()...), c.backupLogCommand(), c.restoreCommand(),
 			c.backupExportCommand(), c.drillCommand())...))
 	section("Watchers", watchers)
-	section("Set up", c.initCommand(), c.enrollCommand(), c.leaveCommand(), c.tokenCommand(), c.hostCommand(), c.grantsCommand(),
-		c.tlsCommand(), c.keyCommand(), c.storeCommand(), c.notifyCommand())
+	section("Set up", c.initCommand(), c.enrollCommand(), c.leaveCommand(), c.tokenCommand(), c.hostCommand(), c.passwordsCommand(),
+		c.grantsCommand(), c.tlsCommand(), c.keyCommand(), c.storeCommand(), c.notifyCommand())
 	section("Run", c.serveCommand(), c.followCommand(), c.guardCommand(), c.rewindCommand(), newDemoCommand())
 	root.AddCommand(c.versionCommand(), c.manCommand(root), keepLoginsCommand())
 	c.addOldSpellings(root)

@@ -9,10 +9,12 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/inventory"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/doctor"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -32,13 +34,21 @@ func (c *cli) fix(ctx context.Context, f fixing) error {
 	if err := c.mayAsk(f.yes || f.dryRun, yesOrDryRun); err != nil {
 		return err
 	}
-	credentials, err := credentialsOf(f.config)
+	files, err := credentialsOf(f.config)
 	if err != nil {
 		return err
 	}
 	chains, err := c.chainsToFix(ctx, f)
 	if err != nil {
 		return err
+	}
+	credentials := map[string]mysql.Credentials{}
+	for _, chain := range chains {
+		if f.addr != "" {
+			credentials[chain.Product] = files
+		} else if credentials[chain.Product], err = c.productCredentials(ctx, chain.Product, files); err != nil {
+			return err
+		}
 	}
 	remedies, fixes := doctor.PlanRemedies(ctx, chains, credentials)
 	for _, r := range remedies {
@@ -52,7 +62,7 @@ func (c *cli) fix(ctx context.Context, f fixing) error {
 	}
 	changed := 0
 	for _, r := range remedies {
-		changed += c.applyRemedy(ctx, r, credentials)
+		changed += c.applyRemedy(ctx, r, credentials[r.Chain.Product])
 	}
 	remedies, _ = doctor.PlanRemedies(ctx, chains, credentials)
 	return c.concludeFix(remedies, several(changed, "setting")+" changed")
@@ -164,4 +174,20 @@ func credentialsOf(path string) (mysql.Credentials, error) {
 		return mysql.Credentials{}, usageError(err)
 	}
 	return app.Credentials(cfg.MySQL)
+}
+
+// productCredentials returns the accounts of the files with the product's own passwords, if it has any.
+func (c *cli) productCredentials(ctx context.Context, product string, files mysql.Credentials) (mysql.Credentials, error) {
+	client, err := c.client()
+	if err != nil {
+		return files, err
+	}
+	reply, err := client.Passwords(ctx, product)
+	// Watchers up to 0.3.0 lack the route, and a viewer may not ask. The passwords of the files may do all the same.
+	if answer, is := errors.AsType[*api.Error](err); is && (answer.Code == api.NotFound || answer.Code == api.Forbidden) {
+		return files, nil
+	} else if err != nil || reply.Own == nil {
+		return files, err
+	}
+	return app.WithKeyrings(files, func(account journal.Account) []string { return []string{reply.Own[account]} }), nil
 }

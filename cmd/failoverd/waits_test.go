@@ -65,7 +65,8 @@ var waitsOf = map[string][]wait{
 	"failover":   {atWatchers("shop -y --reason x")}, "pause": {atWatchers("shop --reason x")}, "resume": {atWatchers("shop")},
 	"mode": {atWatchers("shop observe")}, "brake": {atWatchers(""), atWatchers("on --reason x")}, "verify": {atWatchers("shop")},
 	"wait": {atWatchers("1")}, "adopt": {atWatchers("db1:3306 --product shop")}, "inventory": {atWatchers("")},
-	"apply":           {atWatchers("-y -f {dir}/products.yaml"), {onPipe, "-y -f - --endpoints {addr}"}},
+	"apply":            {atWatchers("-y -f {dir}/products.yaml"), {onPipe, "-y -f - --endpoints {addr}"}},
+	"passwords rotate": {atWatchers("shop -y")}, "passwords show": {atWatchers("shop")},
 	"rolling-restart": {atWatchers("shop -y")},
 
 	"server add": {atWatchers("shop db5 db5 -y")}, "server rebuild": {atWatchers("shop db3 -y"), atWatchers("shop db3 -y --snapshot newest")},

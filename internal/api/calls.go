@@ -112,6 +112,9 @@ func (c *Client) ReportCopies(ctx context.Context, product string, report wire.R
 	if report.Encryption != nil {
 		report.Encryption.AddTo(query)
 	}
+	if report.Password != nil {
+		report.Password.AddTo(query)
+	}
 	if len(query) > 0 {
 		path += "?" + query.Encode()
 	}

@@ -47,6 +47,8 @@ type Grant struct {
 	FormerUUID string `json:"formerUUID,omitempty"`
 	// Certificates has a chain in PEM for each of the requests.
 	Certificates map[string]string `json:"certificates,omitempty"`
+	// Passwords are the product's, for the host's MySQL server. A watcher's Settings have those for its files: see ForProduct.
+	Passwords journal.PasswordSet `json:"passwords,omitempty"`
 	Settings
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/doctor"
 )
@@ -30,6 +31,14 @@ func Credentials(m config.MySQL) (c mysql.Credentials, err error) {
 		c.TLS, err = MySQLTLS(m.CA, m.Verify)
 	}
 	return c, err
+}
+
+// WithKeyrings returns the accounts with the passwords that a product has in the journal. Where it has none, those of c stay.
+func WithKeyrings(c mysql.Credentials, passwords func(journal.Account) []string) mysql.Credentials {
+	c.Probe = c.Probe.WithKeyring(func() []string { return passwords(journal.ProbeAccount) })
+	c.Control = c.Control.WithKeyring(func() []string { return passwords(journal.ControlAccount) })
+	c.Replication.Account = c.Replication.Account.WithKeyring(func() []string { return passwords(journal.ReplicationAccount) })
+	return c
 }
 
 // MySQLTLS returns the TLS settings for MySQL servers whose certificates are signed by the CA in the file at path.

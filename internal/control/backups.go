@@ -37,7 +37,7 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 	s.noteEncryption(ctx, p, report)
 	orders := instructionsFor(*p, server, ordered)
 	orders.Refill, orders.Master = s.restoreRequest(ctx, p), s.masterFor(ctx, p, server)
-	orders.Policy = new(p.Chain.Policy)
+	orders.Policy, orders.Password = new(p.Chain.Policy), s.dumpPassword(product, report)
 	orders.Doubt, orders.DoubtMs = s.doubtAbout(ctx, product, server)
 	for _, cut := range p.Cuts {
 		if last := p.Chain.Last; last != nil && last.Epoch == cut.Epoch {

@@ -75,6 +75,9 @@ func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) 
 	}
 	if token, _ := s.watcher.State().Token(hash); token.Host == nil && !ask.DryRun {
 		by.Actor = host.Name
+		if err := s.foundPasswords(ctx, by, token.Product, host); err != nil {
+			return api.Grant{}, err
+		}
 		if err := s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: hash, Use: &host}}); err != nil {
 			return api.Grant{}, err
 		}
@@ -85,6 +88,7 @@ func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) 
 	if ask.DryRun {
 		return grant, nil
 	}
+	grant = withPasswords(grant, s.watcher.State().Passwords[token.Product], host.Roles)
 	grant.Certificates = map[string]string{}
 	for role, key := range keys {
 		request := api.CertificateFor(role, token.Product, host.Name, host.Address)

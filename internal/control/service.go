@@ -49,6 +49,10 @@ type Service struct {
 	// hostsMu is held from the read of a host's record until its change is in the journal.
 	hostsMu sync.Mutex
 	voters  Voters
+
+	accounts Accounts
+	// rotating has the products for which a step of a rotation of passwords runs.
+	rotating sync.Map
 }
 
 // Config has the dependencies of a Service.
@@ -72,6 +76,8 @@ type Config struct {
 	Installation Installation
 	// Voters is needed to remove a watcher's host.
 	Voters Voters
+	// Accounts is needed for passwords of a product's own.
+	Accounts Accounts
 	// Publishable, if set, returns an error when a config with these chains would be too large for web servers.
 	Publishable func([]topology.Chain) error
 	// Members, if set, keeps a revocation from cutting a watcher off.
@@ -85,7 +91,7 @@ func New(w Watcher, cfg Config) *Service {
 	return &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: newWebServers(cfg.Feed),
 		Stops: newStops(cfg.Clock), Announcements: newAnnouncements(cfg.Clock), watcher: w, clock: cfg.Clock, keepLog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, publishable: cfg.Publishable,
-		members: cfg.Members, voters: cfg.Voters, authorities: cfg.Authorities, installation: cfg.Installation,
+		members: cfg.Members, voters: cfg.Voters, authorities: cfg.Authorities, installation: cfg.Installation, accounts: cfg.Accounts,
 		activity: newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients}
 }
 

@@ -23,34 +23,35 @@ type Command struct {
 	// IssuedBy is as in Entry.
 	IssuedBy string `json:"issuedBy,omitempty"`
 
-	Inventory     *Inventory     `json:"inventory,omitempty"`
-	Mode          *SetMode       `json:"mode,omitempty"`
-	Pause         *SetPause      `json:"pause,omitempty"`
-	Accept        *promote.Plan  `json:"accept,omitempty"`
-	Done          *Done          `json:"done,omitempty"`
-	Abort         *End           `json:"abort,omitempty"`
-	Supersede     *End           `json:"supersede,omitempty"`
-	HighWater     *HighWater     `json:"highWater,omitempty"`
-	Publish       *Head          `json:"publish,omitempty"`
-	UUIDs         *UUIDs         `json:"uuids,omitempty"`
-	Events        *Events        `json:"events,omitempty"`
-	Brake         *Brake         `json:"brake,omitempty"`
-	Skipped       *Skipped       `json:"skipped,omitempty"`
-	Copies        *Copies        `json:"copies,omitempty"`
-	Stale         *Stale         `json:"stale,omitempty"`
-	SessionChange *SessionChange `json:"visit,omitempty"`
-	Revoke        *Revocation    `json:"revoke,omitempty"`
-	Refusal       *Refusal       `json:"refusal,omitempty"`
-	TokenChange   *TokenChange   `json:"token,omitempty"`
-	Hooked        *Hooked        `json:"hooked,omitempty"`
-	News          *News          `json:"news,omitempty"`
-	Moved         *Moved         `json:"moved,omitempty"`
-	Schedule      *Schedule      `json:"schedule,omitempty"`
-	Roll          *Roll          `json:"roll,omitempty"`
-	Found         *Found         `json:"found,omitempty"`
-	Verified      *Verified      `json:"verified,omitempty"`
-	Encryption    *SetEncryption `json:"encryption,omitempty"`
-	Host          *HostRecord    `json:"host,omitempty"`
+	Inventory     *Inventory      `json:"inventory,omitempty"`
+	Mode          *SetMode        `json:"mode,omitempty"`
+	Pause         *SetPause       `json:"pause,omitempty"`
+	Accept        *promote.Plan   `json:"accept,omitempty"`
+	Done          *Done           `json:"done,omitempty"`
+	Abort         *End            `json:"abort,omitempty"`
+	Supersede     *End            `json:"supersede,omitempty"`
+	HighWater     *HighWater      `json:"highWater,omitempty"`
+	Publish       *Head           `json:"publish,omitempty"`
+	UUIDs         *UUIDs          `json:"uuids,omitempty"`
+	Events        *Events         `json:"events,omitempty"`
+	Brake         *Brake          `json:"brake,omitempty"`
+	Skipped       *Skipped        `json:"skipped,omitempty"`
+	Copies        *Copies         `json:"copies,omitempty"`
+	Stale         *Stale          `json:"stale,omitempty"`
+	SessionChange *SessionChange  `json:"visit,omitempty"`
+	Revoke        *Revocation     `json:"revoke,omitempty"`
+	Refusal       *Refusal        `json:"refusal,omitempty"`
+	TokenChange   *TokenChange    `json:"token,omitempty"`
+	Hooked        *Hooked         `json:"hooked,omitempty"`
+	News          *News           `json:"news,omitempty"`
+	Moved         *Moved          `json:"moved,omitempty"`
+	Schedule      *Schedule       `json:"schedule,omitempty"`
+	Roll          *Roll           `json:"roll,omitempty"`
+	Found         *Found          `json:"found,omitempty"`
+	Verified      *Verified       `json:"verified,omitempty"`
+	Encryption    *SetEncryption  `json:"encryption,omitempty"`
+	Host          *HostRecord     `json:"host,omitempty"`
+	Passwords     *PasswordChange `json:"passwords,omitempty"`
 }
 
 // Inventory replaces the inventories of the products it names, and removes those in Remove.
@@ -212,7 +213,7 @@ func (c Command) About() string {
 // for it or has changed since the command before.
 func (c Command) Notes() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.Copies != nil ||
-		c.Revoke != nil || c.Refusal != nil || c.Host != nil ||
+		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
@@ -268,6 +269,8 @@ func (s *State) do(index uint64, c Command) error {
 		return s.tokens(index, c)
 	case c.Host != nil:
 		return s.host(index, c)
+	case c.Passwords != nil:
+		return s.passwords(index, c)
 	case c.Hooked != nil:
 		return s.hooked(*c.Hooked)
 	case c.News != nil:

@@ -36,6 +36,8 @@ type State struct {
 	Tokens []Token `json:"tokens,omitempty"`
 	// Hosts are the machines that have enrolled.
 	Hosts []HostRecord `json:"hosts,omitempty"`
+	// Passwords has the MySQL passwords of each product that has its own.
+	Passwords map[string]Passwords `json:"passwords,omitempty"`
 	// Incidents are those that are not over, or not delivered to all their targets, oldest first.
 	Incidents []Incident `json:"incidents,omitempty"`
 	// Told is the latest entry of the history that incidents were made of, 0 before the first time.

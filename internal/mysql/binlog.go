@@ -50,7 +50,7 @@ func (s *Server) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield
 func (c Config) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func(event []byte) (more bool, err error),
 	idle func() (more bool, err error)) error {
 	const op = "read binary log"
-	account := c.Account
+	account := c.Login().Accepted(ctx)
 	if account.User == "" {
 		return fmt.Errorf("%s: no replication account is configured", op)
 	}

@@ -156,7 +156,7 @@ func (s *Server) cloneFrom(ctx context.Context, op string, donor topology.Server
 		if s.cfg.Replication.TLS || s.cfg.Replication.CA != "" {
 			statement += cloneTLS
 		}
-		account := s.cfg.Replication.Account
+		account := s.replicaLogin(running, donor.Addr())
 		_, err := cn.ExecContext(running, statement, account.User, donor.Host, donor.Port, account.Password)
 		ended <- err
 	})
@@ -171,7 +171,7 @@ func (s *Server) cloneFrom(ctx context.Context, op string, donor topology.Server
 		if conn.ErrorNumber(err) == conn.CodeTooManyClones {
 			return fmt.Errorf("%s: the server is the donor of another clone: %w", op, promote.ErrNotYet)
 		}
-		return conn.WrapError(op, err, s.cfg.Replication.Account.Password, s.cfg.Account.Password)
+		return conn.WrapError(op, err, s.cfg.secrets()...)
 	case <-bound.C:
 		return nil // it is still dropping the old data
 	case <-ctx.Done():

@@ -14,7 +14,7 @@ import (
 // Follow implements promote.Server.
 func (s *Server) Follow(ctx context.Context, source topology.Server, tls topology.LinkTLS) error {
 	op := "follow " + source.Name
-	account := s.cfg.Replication.Account
+	account := s.replicaLogin(ctx, source.Addr())
 	if account.User == "" {
 		return fmt.Errorf("%s: no replication account is configured", op)
 	}

@@ -73,7 +73,7 @@ func (p *Probe) greet(ctx context.Context) *greeting {
 		defer close(g.done)
 		defer cancel()
 		defer func() { ctx = nil }() // the driver keeps DialFunc for as long as the connection stands
-		g.cn, g.err = conn.NewConnector(cfg).Connect(own)
+		g.cn, g.err = p.cfg.Account.Connector(cfg).Connect(own)
 		if g.err != nil && g.socket != nil && g.socket.failure != nil && own.Err() == nil && conn.ErrorNumber(g.err) == 0 {
 			g.err = errors.Join(g.err, g.socket.failure)
 		}

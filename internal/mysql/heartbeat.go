@@ -91,7 +91,7 @@ func (p *Probe) heartSession(ctx context.Context) (conn.Wire, error) {
 	defer cancel()
 	cfg := p.cfg.Login().DriverConfig()
 	cfg.Params = conn.Params("1")
-	cn, err := conn.NewConnector(cfg).Connect(ctx)
+	cn, err := p.cfg.Account.Connector(cfg).Connect(ctx)
 	if err != nil {
 		return nil, err
 	}

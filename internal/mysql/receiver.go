@@ -88,8 +88,12 @@ func (s *Server) StartReceiver(ctx context.Context) error {
 // correct sends one statement at most, right after the applier was seen to run.
 func (s *Server) correct(ctx context.Context, cn *sql.Conn, link linkState, tls topology.LinkTLS) error {
 	options, args := "", []any(nil)
-	if r := s.cfg.Replication; r.refusedLogin(link.errorNumber) {
-		options, args = changeSourceLogin, []any{r.Account.User, r.Account.Password}
+	if s.cfg.Replication.refusedLogin(link.errorNumber) {
+		account, applies, err := s.linkLogin(ctx, cn)
+		if err != nil || !applies {
+			return err
+		}
+		options, args = changeSourceLogin, []any{account.User, account.Password}
 	}
 	if tls != link.tls {
 		more, values := tlsOptions(link.tls, tls)

@@ -355,10 +355,13 @@ func (s *Server) changeOn(ctx context.Context, cn *sql.Conn, op string, f func(c
 	err := f(ctx, cn)
 	expired := ctx.Err() != nil
 	cn.Close()
-	if err != nil && expired {
+	if err == nil {
+		return nil
+	}
+	if expired {
 		s.kill(context.WithoutCancel(ctx), id)
 	}
-	return conn.WrapError(op, err, s.cfg.Replication.Account.Password, s.cfg.Account.Password)
+	return conn.WrapError(op, err, s.cfg.secrets()...)
 }
 
 // kill ends a session of ours whose statement was given up. It is a best effort:

@@ -24,7 +24,7 @@ type sessions struct {
 }
 
 func openSessions(cfg Config, most int) (*sessions, error) {
-	connector := conn.NewConnector(cfg.Login().DriverConfig())
+	connector := cfg.Account.Connector(cfg.Login().DriverConfig())
 	p := &sessions{connector: connector, admit: cfg.Admit, own: map[uint64]bool{}}
 	p.db = sql.OpenDB(p)
 	p.db.SetMaxOpenConns(most)
@@ -163,5 +163,5 @@ func OpenPool(cfg Config, variables map[string]string) (*sql.DB, error) {
 	}
 	d := cfg.Login().DriverConfig()
 	d.Params = variables
-	return sql.OpenDB(conn.NewConnector(d)), nil
+	return sql.OpenDB(cfg.Account.Connector(d)), nil
 }

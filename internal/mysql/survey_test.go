@@ -51,7 +51,8 @@ func BenchmarkLook(b *testing.B) {
 		{Name: "a", Seat: testenv.Master}, {Name: "b", Seat: testenv.Candidate, Source: "a"}}})
 	require.NoError(b, err)
 	defer c.Close()
-	p, err := NewProbe(Config{Addr: c.Server("b").Addr(), Account: Account(testenv.Accounts.Probe)})
+	p, err := NewProbe(Config{Addr: c.Server("b").Addr(), Account: Account{User: testenv.Accounts.Probe.User,
+		Password: testenv.Accounts.Probe.Password}})
 	require.NoError(b, err)
 	defer p.Close()
 	for b.Loop() {

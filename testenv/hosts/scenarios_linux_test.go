@@ -46,6 +46,7 @@ var scenarios = []struct {
 	{"dump-and-drill", running, dumpAndDrill},
 	{"restore", running, restore},
 	{"restore-after-dump-rebuild", running, restoreAfterDumpRebuild},
+	{"rotate-passwords", running, rotatePasswords},
 	{"restart-master", running, restartMaster},
 	{"reboot-master", running, rebootMaster},
 	{"apt-at-replica", running, aptAtReplica},

@@ -52,13 +52,16 @@ func (s *Stage) StartDump(ctx context.Context, lines ...string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.issue("dump", "dump", pki.RoleDump, "127.0.0.1"); err != nil {
+	if s.options.Issuer {
+		err = pki.Issue(s.path("ca.pem"), s.path("ca.key"), s.path("dump.pem"), s.path("dump.key"),
+			api.CertificateFor(pki.RoleDump, s.Product, server.Name, server.Host))
+	} else {
+		err = s.issue("dump", "dump", pki.RoleDump, "127.0.0.1")
+	}
+	if err != nil {
 		return err
 	}
 	d := &Dump{Config: s.path("dump.yaml"), Dir: s.path("copies")}
-	if err := os.WriteFile(s.path("dump.secret"), []byte(DumpAccount.Password), 0o600); err != nil {
-		return err
-	}
 	for name, content := range map[string]string{"copies-access.secret": s.copies().access, "copies-secret.secret": s.copies().secret} {
 		if err := os.WriteFile(s.path(name), []byte(content), 0o600); err != nil {
 			return err

@@ -47,6 +47,8 @@ type Options struct {
 	Policy []string
 	// Watcher are further lines for watcher.yaml.
 	Watcher string
+	// Issuer gives the watchers what an enrolled installation has, and the dump service the certificate of an enrolled host.
+	Issuer bool
 	// Rewind gives each server a guard, and lets it take back what nobody acknowledged before it starts, as the drop-in
 	// mysqld-rewind.conf does.
 	Rewind bool
@@ -199,6 +201,13 @@ func (s *Stage) makeKeys() error {
 			return err
 		}
 	}
+	if s.options.Issuer {
+		if err := pki.CreateIssuer(s.path("ca.pem"), s.path("ca.key"), s.path("issuer.pem"), s.path("issuer.key")); err != nil {
+			return err
+		}
+		s.options.Watcher += fmt.Sprintf("\nenroll:\n  issuer: {cert: issuer.pem, key: issuer.key}\n"+
+			"  dump: {user: %s, password: {file: dump.secret}}\n", DumpAccount.User)
+	}
 	key, err := publish.GenerateKey()
 	if err != nil {
 		return err
@@ -215,8 +224,8 @@ func (s *Stage) makeKeys() error {
 	for name, content := range map[string]string{
 		"publish.key": string(private), "publish.pub": string(public),
 		"probe.secret": testenv.Accounts.Probe.Password, "control.secret": testenv.Accounts.Control.Password,
-		"replication.secret": testenv.Accounts.Replication.Password,
-		"s3-access.secret":   s.S3.AccessKey, "s3-secret.secret": s.S3.SecretKey,
+		"replication.secret": testenv.Accounts.Replication.Password, "dump.secret": DumpAccount.Password,
+		"s3-access.secret": s.S3.AccessKey, "s3-secret.secret": s.S3.SecretKey,
 	} {
 		if err := os.WriteFile(s.path(name), []byte(content), 0o600); err != nil {
 			return err

@@ -70,6 +70,8 @@ func (h *handler) routes() []route {
 		{"GET /v1/products/{product}/rolling-restart", viewers, leaderOnly, shortTimeout, h.readRolling},
 		{"POST /v1/products/{product}/rolling-restart", people, leaderOnly, longTimeout, withProductMethod(h.Control.RollingRestart)},
 		{"DELETE /v1/products/{product}/rolling-restart", people, leaderOnly, shortTimeout, h.cancelRolling},
+		{"GET /v1/products/{product}/passwords", people, leaderOnly, shortTimeout, h.passwords},
+		{"POST /v1/products/{product}/passwords", people, leaderOnly, longTimeout, withProductMethod(h.Control.RotatePasswords)},
 		{"POST /v1/products/{product}/raise", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Raise)},
 		{"POST /v1/products/{product}/failover", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Failover)},
 		{"POST /v1/products/{product}/maintenance", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Maintenance)},

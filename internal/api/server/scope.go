@@ -23,7 +23,7 @@ var narrowed = []string{
 	"POST /v1/rewind", "POST /v1/hand-over", "POST /v1/leave", waitGuard, reportRestart, enrollServer, mysqlKeys, refreshHost,
 }
 
-// addServer names a product, but it makes the watchers log in at any address, with accounts that all products share.
+// addServer names a product, but it makes the watchers log in at any address, with passwords that products may share.
 const addServer = "POST /v1/products/{product}/servers"
 
 // checkScope returns an error if the certificate is bound to products, and the request is about more than those.

@@ -47,6 +47,7 @@ func (h *handler) views(ctx context.Context, c *call) (any, error) {
 	// A query that names products must stay cheap however many exist, because a failover waits for it.
 	query, header := c.request.URL.Query(), c.writer.Header()
 	header.Set(marksHeader, "1")
+	header.Set(passwordsHeader, "1")
 	header.Set(revocationsHeader, "1")
 	if h.Storage != nil {
 		header.Set(storageHeader, h.Storage().Encode())

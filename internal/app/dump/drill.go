@@ -3,7 +3,6 @@ package dump
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/failoverd/failoverd/internal/backup"
 	"github.com/failoverd/failoverd/internal/host/config"
@@ -38,12 +37,12 @@ func DrillServers(cfg *config.Dump, o DrillOptions) (restore.Scratch, error) {
 		s.Dir, s.Mysqld = cmp.Or(o.Dir, cfg.Drill.Dir), cmp.Or(o.Mysqld, cfg.Drill.Mysqld, cfg.Base.Mysqld)
 	}
 	if cfg != nil && !o.NoReplication {
-		password, err := cfg.MySQL.Password.Read()
+		account, err := dumpAccount(*cfg)
 		if err != nil {
-			return nil, fmt.Errorf("mysql.password: %w", err)
+			return nil, err
 		}
 		s.From = cfg.Server.Addr
-		s.Replication = mysql.Replication{Account: mysql.Account{User: cfg.MySQL.User, Password: password},
+		s.Replication = mysql.Replication{Account: account,
 			TLS: cfg.MySQL.CA != "", CA: cfg.MySQL.CA, AnyHost: cfg.MySQL.Verify == config.VerifyCA}
 	}
 	if s.Dir == "" {

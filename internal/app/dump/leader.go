@@ -39,14 +39,19 @@ type leaderClient struct {
 	// encryption is that of the backups. The watchers encrypt errant transactions in the same way. It is nil while it is not known.
 	encryption *wire.Encryption
 	policy     *productPolicy
+	passwords  *passwordKeeper
 }
 
 // Report sends the service's status to the leading watcher, and returns what the leader wants done.
 func (l leaderClient) Report(ctx context.Context, r wire.Report) (wire.Orders, error) {
-	r.Schedule, r.Encryption = &l.schedule, l.encryption
+	r.Schedule, r.Encryption, r.Password = &l.schedule, l.encryption, new(wire.PasswordID(l.passwords.kept.Load()))
 	orders, err := l.client.ReportCopies(ctx, l.product, r)
 	if err == nil && orders.Policy != nil {
 		l.policy.told.Store(orders.Policy)
+	}
+	if err == nil && orders.Password != nil {
+		l.passwords.keep(*orders.Password)
+		orders.Password = nil
 	}
 	return orders, wrapRefusal(err)
 }

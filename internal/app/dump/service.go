@@ -4,7 +4,6 @@ package dump
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"time"
 
@@ -46,11 +45,11 @@ func Prepare(ctx context.Context, cfg config.Dump, logTo io.Writer) (s *Setup, e
 	if s.Log, err = app.NewLogger(cfg.Log, logTo); err != nil {
 		return nil, err
 	}
-	password, err := cfg.MySQL.Password.Read()
+	account, err := dumpAccount(cfg)
 	if err != nil {
-		return nil, fmt.Errorf("mysql.password: %w", err)
+		return nil, err
 	}
-	if s.server, err = s.mysqlConfig(cfg.Server.Addr, mysql.Account{User: cfg.MySQL.User, Password: password}); err != nil {
+	if s.server, err = s.mysqlConfig(cfg.Server.Addr, account); err != nil {
 		return nil, err
 	}
 	if s.policies, err = newPolicyStores(ctx, cfg); err != nil {
@@ -128,7 +127,7 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 		}
 		service.Leader = leaderClient{s.client, cfg.Product,
 			wire.Schedule{ShipEveryMs: max(0, cfg.Ship.Every.Milliseconds()), DrillEveryMs: cfg.Drill.Every.Milliseconds()},
-			encryption, &s.product}
+			encryption, &s.product, &passwordKeeper{file: passwordFileOf(cfg.Product), user: cfg.MySQL.User, log: s.Log}}
 	}
 	for _, store := range s.stores {
 		service.Stores = append(service.Stores, store.Name)

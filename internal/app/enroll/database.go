@@ -28,6 +28,7 @@ type database struct {
 
 // planDatabase adds the steps that bring the host's MySQL server into its product, and those of the dump service.
 func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error {
+	grant = grant.ForProduct()
 	d := database{host: h, grant: grant}
 	if err := d.inspect(ctx); err != nil {
 		return err
@@ -71,8 +72,8 @@ func (d *database) planOrigin(p *Plan) {
 
 // planData adds the step that creates the accounts.
 func (d *database) planData(p *Plan) {
-	accounts := conn.Accounts{Probe: conn.Account(d.grant.Probe), Control: conn.Account(d.grant.Control),
-		Replication: conn.Account(d.grant.Replication)}
+	accounts := conn.Accounts{Probe: accountOf(d.grant.Probe), Control: accountOf(d.grant.Control),
+		Replication: accountOf(d.grant.Replication)}
 	names := strings.Join(users(d.grant), ", ")
 	switch {
 	case d.start == emptyServer:
@@ -80,7 +81,7 @@ func (d *database) planData(p *Plan) {
 			return d.mysql.ReadyForClone(ctx, accounts, users(d.grant))
 		})
 	case d.start == firstServer, d.facts.Source == "" && d.facts.Writable() && !d.facts.HasAccount(d.grant.Dump.User):
-		text, more := "create the accounts "+names, dump.Grants(conn.Account(d.grant.Dump))
+		text, more := "create the accounts "+names, dump.Grants(accountOf(d.grant.Dump))
 		if d.foundsWithWriteProbe() {
 			text += ", and the table failoverd.heartbeat, which the watchers write to see that commits finish"
 			more = append(more, mysql.HeartbeatTable(mysql.Credentials{Probe: accounts.Probe})...)
@@ -101,6 +102,8 @@ func (d *database) planData(p *Plan) {
 	p.note("From now on MySQL starts read-only. Until \"failoverd mode %s auto\", run SET GLOBAL read_only = OFF after a restart.", d.product)
 }
 
+func accountOf(a api.Account) conn.Account { return conn.Account{User: a.User, Password: a.Password} }
+
 // foundsWithWriteProbe reports whether the server is the first of a product that gets a write probe: a new one, or one whose backup has it.
 func (d *database) foundsWithWriteProbe() bool {
 	return d.start == firstServer && (d.policy == nil || d.policy.WriteProbe > 0)
@@ -109,9 +112,9 @@ func (d *database) foundsWithWriteProbe() bool {
 // checkLogins finds accounts that were there before, with other passwords. What else keeps the watchers out, they say themselves.
 func (d *database) checkLogins(ctx context.Context) error {
 	for _, account := range []api.Account{d.grant.Probe, d.grant.Control, d.grant.Replication, d.grant.Dump} {
-		login := conn.Login{Addr: net.JoinHostPort(d.Address, d.facts.Variables["port"]), Account: conn.Account(account)}
+		login := conn.Login{Addr: net.JoinHostPort(d.Address, d.facts.Variables["port"]), Account: accountOf(account)}
 		if _, err := conn.MissingGrants(ctx, login, nil); conn.Denied(err) {
-			return refusef("the account %s cannot log in with the watchers' password: %v", account.User, err).
+			return refusef("the account %s cannot log in with the product's password: %v", account.User, err).
 				WithHelp("if it is left from another installation that no longer runs, DROP USER it")
 		}
 	}

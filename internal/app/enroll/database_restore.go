@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -144,7 +145,7 @@ func (d *database) admitRestorer(ctx context.Context) error {
 	if err := d.mysql.DropHeartbeat(ctx); err != nil {
 		return err
 	}
-	password := newPassword()
+	password := api.NewPassword()
 	if err := d.mysql.AdmitRestorer(ctx, d.localAddress(), password); err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package enroll
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -115,7 +114,7 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 	}
 	account := func(user, secret string) api.Account {
 		present, _ := os.ReadFile(etc("secrets", secret)) // servers may have it already
-		return api.Account{User: user, Password: cmp.Or(strings.TrimSpace(string(present)), newPassword())}
+		return api.Account{User: user, Password: cmp.Or(strings.TrimSpace(string(present)), api.NewPassword())}
 	}
 	settings := api.Settings{Store: in.Store, Probe: account("failoverd_probe", "probe"), Control: account("failoverd", "control"),
 		Replication: account("failoverd_repl", "replication"), Dump: account("failoverd_dump", "dump")}
@@ -152,9 +151,6 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 	}
 	return p, settings, nil
 }
-
-// newPassword returns a password that fits CHANGE REPLICATION SOURCE, and has every kind of character that validate_password asks for.
-func newPassword() string { return rand.Text() + "-a1Z" }
 
 // testStore sees that the watchers can publish in the store, before anything names it.
 func (h *host) testStore(ctx context.Context, url string) error {

@@ -164,7 +164,7 @@ func (b *backend) Ready() error {
 
 // Adopt discovers the replica set of the server at addr. It returns a chain named product and the doctor's findings, and saves nothing.
 func (b *backend) Adopt(ctx context.Context, product, addr string) (topology.Chain, []api.Finding, error) {
-	chain, found, err := doctor.Discover(ctx, addr, b.parts.credentials)
+	chain, found, err := doctor.Discover(ctx, addr, b.parts.credentialsFor(product))
 	if err != nil {
 		return topology.Chain{}, nil, err
 	}
@@ -174,7 +174,7 @@ func (b *backend) Adopt(ctx context.Context, product, addr string) (topology.Cha
 
 // Examine checks a chain's servers against the requirements. It also returns the facts of each reachable server, by name.
 func (b *backend) Examine(ctx context.Context, chain topology.Chain) ([]api.Finding, map[string]topology.Facts) {
-	found, facts := doctor.InspectChain(ctx, chain, b.parts.credentials)
+	found, facts := doctor.InspectChain(ctx, chain, b.parts.credentialsFor(chain.Product))
 	return app.Findings(chain.Product, found), facts
 }
 

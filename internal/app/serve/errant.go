@@ -12,17 +12,11 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// errantSaver saves the transactions that a server has and its chain has not, encrypted like the product's backups.
-type errantSaver struct {
-	*Service
-	state func() *journal.State
-}
-
 // saveErrant copies the errant transactions in set from replica s to an object store, and returns their location there.
 // product and epoch label the copy. It only reads from s, so it does not check that this watcher still leads.
-func (p errantSaver) saveErrant(ctx context.Context, product string, epoch uint64, s topology.Server,
+func (p *Service) saveErrant(ctx context.Context, product string, epoch uint64, s topology.Server,
 	set topology.GTIDSet) (at string, err error) {
-	source, err := mysql.Open(p.mysqlConfig(s, p.credentials.Control))
+	source, err := mysql.Open(p.controlConfig(s))
 	if err != nil {
 		return "", err
 	}
@@ -35,7 +29,7 @@ const saveRewoundTimeout = 10 * time.Second
 
 // saveRewound saves the transactions in set, which "failoverd rewind" cuts off at server s, to an object store and returns their location.
 // log is a binary log file that holds them, and version is the server's MySQL version. product and epoch label the copy.
-func (p errantSaver) saveRewound(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet,
+func (p *Service) saveRewound(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet,
 	version string, log []byte) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, saveRewoundTimeout)
 	defer cancel()
@@ -44,7 +38,8 @@ func (p errantSaver) saveRewound(ctx context.Context, product string, epoch uint
 }
 
 // storeTransactions copies the requested transactions from source to the first reachable object store, and returns their location there.
-func (p errantSaver) storeTransactions(ctx context.Context, source errant.Source, request errant.Request) (at string, err error) {
+// They are encrypted like the product's backups.
+func (p *Service) storeTransactions(ctx context.Context, source errant.Source, request errant.Request) (at string, err error) {
 	var noted *journal.Encryption
 	if product := p.state().Products[request.Product]; product != nil {
 		noted = product.Encryption

@@ -33,6 +33,7 @@ type peers struct {
 	answers     map[string]views.Answer // the latest with all views, by watcher
 	moreMarks   sync.Map                // by watcher: whether it supports batched high-water marks
 	revocations sync.Map                // by watcher: whether it obeys revocations
+	passwords   sync.Map                // by watcher: whether it uses the passwords in the journal
 	storage     storageReports
 }
 
@@ -157,6 +158,7 @@ func (p *peers) fetchViews(ctx context.Context, id string, products []string, lo
 		return nil, fmt.Errorf("watcher %s: %w", id, err)
 	}
 	p.revocations.Store(id, server.ObeysRevocations(response.Header))
+	p.passwords.Store(id, server.KeepsPasswords(response.Header))
 	p.storage.note(id, server.StorageOf(response.Header))
 	p.moreMarks.Store(id, server.ReadsMoreMarks(response.Header))
 	seen, next, err := last.Read(server.ViewsReply(response.Header, body.Bytes()), p.own)

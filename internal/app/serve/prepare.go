@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/notify"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -29,7 +30,8 @@ type Service struct {
 	key                  publish.PrivateKey
 	trust                publish.Trust
 	stores               configStores
-	credentials          mysql.Credentials
+	credentials          mysql.Credentials     // those of the files
+	state                func() *journal.State // set by Run
 	targets              []notify.Target
 	installation         control.Installation
 }

@@ -53,20 +53,16 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	var requests *control.Service
 	recordMoves := func(term context.Context) { requests.RecordRollouts(term) }
 	var w *watcher.Watcher
-	saver := errantSaver{p, func() *journal.State { return w.State() }}
+	p.state = func() *journal.State { return w.State() }
 	w = watcher.New(watcher.Config{
 		ID: cfg.ID, Logger: p.log, Trust: p.trust, Peers: peers, MarksTogether: peers.supportBatchedMarks,
-		Dial: func(s topology.Server) watcher.Probe {
-			probe := p.mysqlConfig(s, p.credentials.Probe)
-			probe.Control = p.credentials.Control
-			return must(mysql.NewProbe(probe))
-		},
+		Dial: func(s topology.Server) watcher.Probe { return must(mysql.NewProbe(p.probeConfig(s))) },
 		Open: func(s topology.Server, admit func(context.Context) error) promote.Server {
-			session := p.mysqlConfig(s, p.credentials.Control)
+			session := p.controlConfig(s)
 			session.Admit = admit
 			return must(mysql.Open(session))
 		},
-		Save: saver.saveErrant,
+		Save: p.saveErrant,
 		NewPublisher: func(announce func(context.Context, *publish.Head) error) watcher.Publisher {
 			return publish.NewPublisher(p.stores[0].store, p.key,
 				publish.Options{Trust: p.trust, Announce: announce, Elsewhere: p.stores.secondary()})
@@ -101,9 +97,9 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	}
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, parts: p}
 	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
-	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: saver.saveRewound,
+	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable, Members: b, Authorities: p.authorities,
-		Installation: p.installation, Voters: b, Activity: p.readActivity, Clients: p.readClients})
+		Installation: p.installation, Voters: b, Accounts: accounts{p, peers}, Activity: p.readActivity, Clients: p.readClients})
 	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)
 	go w.EndAbandonedThrottles(ctx, node.HearsLeader)
 	go requests.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })
@@ -140,22 +136,29 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	return closed
 }
 
-// mysqlConfig returns the settings for a connection to a MySQL server with the given account.
-func (p *Service) mysqlConfig(s topology.Server, account mysql.Account) mysql.Config {
-	replication := p.credentials.Replication
-	replication.OwnCA = p.cfg.Enroll.Given()
-	return mysql.Config{Addr: s.Addr(), Account: account, TLS: p.credentials.TLS, Replication: replication,
+// probeConfig returns the settings for probing a MySQL server.
+func (p *Service) probeConfig(s topology.Server) mysql.Config {
+	cfg := p.controlConfig(s)
+	cfg.Account, cfg.Control = p.credentialsAt(s).Probe, cfg.Account
+	return cfg
+}
+
+// controlConfig returns the settings for a connection to a MySQL server with the control account.
+func (p *Service) controlConfig(s topology.Server) mysql.Config {
+	c := p.credentialsAt(s)
+	c.Replication.OwnCA = p.cfg.Enroll.Given()
+	return mysql.Config{Addr: s.Addr(), Account: c.Control, TLS: c.TLS, Replication: c.Replication,
 		CloneDataRate: p.cfg.MySQL.Clone.DataRate, CloneNetworkRate: p.cfg.MySQL.Clone.NetworkRate}
 }
 
 // readActivity reads the long statements and transactions of a server with the probe account.
 func (p *Service) readActivity(ctx context.Context, s topology.Server, long time.Duration) (topology.Activity, error) {
-	return mysql.ReadActivity(ctx, p.mysqlConfig(s, p.credentials.Probe).Login(), long)
+	return mysql.ReadActivity(ctx, p.probeConfig(s).Login(), long)
 }
 
 // readClients reads who is connected to a server with the probe account.
 func (p *Service) readClients(ctx context.Context, s topology.Server) ([]topology.Clients, error) {
-	return mysql.ReadClients(ctx, p.mysqlConfig(s, p.credentials.Probe).Login())
+	return mysql.ReadClients(ctx, p.probeConfig(s).Login())
 }
 
 // initialPeers returns the watchers of the configuration as the members of a new Raft cluster.

@@ -47,6 +47,8 @@ type Report struct {
 	Schedule *Schedule `json:"schedule,omitempty"`
 	// Encryption is nil from a service of an earlier release, and from one that does not know it yet. It is sent in the query too.
 	Encryption *Encryption `json:"-"`
+	// Password is the latest that the service has stored. It is nil from one that takes none, and is sent in the query too.
+	Password *PasswordID `json:"-"`
 	// Restorable is nil from a service of an earlier release. It is sent in the query too.
 	Restorable *Restorable `json:"restorable,omitempty"`
 }
@@ -152,6 +154,8 @@ type Orders struct {
 	Quarantined bool `json:"quarantined,omitempty"`
 	// Policy is the product's, which the service stores with the backups. Nil from a leader of an earlier release.
 	Policy *topology.Policy `json:"policy,omitempty"`
+	// Password is set until the service reports that it has stored it.
+	Password *Password `json:"password,omitempty"`
 }
 
 // Master is the chain's master as the watchers saw it AgeMs ago.

@@ -19,13 +19,13 @@ const connectTimeout = 5 * time.Second
 // open returns sessions of the server's account for statements that may take long.
 func open(c mysql.Config) (*sql.DB, error) {
 	d := driver.NewConfig()
-	d.Net, d.Addr, d.User, d.Passwd, d.TLS = "tcp", c.Addr, c.Account.User, c.Account.Password, c.TLS
+	d.Net, d.Addr, d.User, d.TLS = "tcp", c.Addr, c.Account.User, c.TLS
 	d.Timeout = connectTimeout
 	d.Logger = &driver.NopLogger{}
 	d.InterpolateParams = true
 	d.ConnectionAttributes = "program_name:failoverd"
 	d.Params = conn.SessionSettings()
-	return sql.OpenDB(conn.NewConnector(d)), nil
+	return sql.OpenDB(c.Account.Connector(d)), nil
 }
 
 // variableOf is a global variable of the server, empty when it has none of that name.

@@ -17,6 +17,7 @@ import (
 type Account struct {
 	User     string
 	Password string
+	keyring  *keyring // see WithKeyring
 }
 
 // String returns only the user name, so that printing an account never shows its password.

@@ -112,7 +112,7 @@ func versionWithoutSettings(ctx context.Context, cfg conn.Login) (version string
 	defer cancel()
 	plain := cfg.DriverConfig()
 	plain.Params = nil
-	db := sql.OpenDB(conn.NewConnector(plain))
+	db := sql.OpenDB(cfg.Account.Connector(plain))
 	defer db.Close()
 	return version, db.QueryRowContext(ctx, versionSQL).Scan(&version)
 }

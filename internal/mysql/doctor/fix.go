@@ -190,10 +190,12 @@ type Remedy struct {
 }
 
 // PlanRemedies returns a Remedy for each chain, from PlanFixes, and the total number of fixes. It changes nothing.
-func PlanRemedies(ctx context.Context, chains []topology.Chain, credentials mysql.Credentials) (remedies []Remedy, fixes int) {
+// credentials are by product.
+func PlanRemedies(ctx context.Context, chains []topology.Chain,
+	credentials map[string]mysql.Credentials) (remedies []Remedy, fixes int) {
 	for _, chain := range chains {
 		r := Remedy{Chain: chain}
-		r.Fixes, r.Left = PlanFixes(ctx, chain, credentials)
+		r.Fixes, r.Left = PlanFixes(ctx, chain, credentials[chain.Product])
 		remedies, fixes = append(remedies, r), fixes+len(r.Fixes)
 	}
 	return remedies, fixes

@@ -34,6 +34,7 @@ func connect(ctx context.Context, cfg mysql.Config, capabilities ...uint32) (*se
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
+	cfg.Account = cfg.Login().Accepted(ctx)
 	s := &session{}
 	stop := func() bool { return false }
 	dial := func(_ context.Context, _, addr string) (net.Conn, error) {

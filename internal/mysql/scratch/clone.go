@@ -105,6 +105,7 @@ func (c Cloner) receive(ctx context.Context, d donor, dataDir string, tell func(
 	if c.CA != "" {
 		statement += cloneTLS
 	}
+	c.Donor.Account = c.Donor.Login().Accepted(ctx)
 	ended := make(chan error, 1)
 	go func() {
 		_, err := recipient.db.ExecContext(ctx, statement, c.Donor.Account.User, host, port, c.Donor.Account.Password, dataDir)

@@ -63,7 +63,7 @@ func (c Cloner) ask(ctx context.Context) (donor, error) {
 	defer cancel()
 	config := c.Donor.Login().DriverConfig()
 	config.Params = conn.SessionSettings()
-	db := sql.OpenDB(conn.NewConnector(config))
+	db := sql.OpenDB(c.Donor.Account.Connector(config))
 	defer db.Close()
 	d := donor{variables: map[string]string{}}
 	var name, value string

@@ -45,7 +45,8 @@ func (r *rehearsed) drill() snapshot.DrillReport {
 		Store: r.store, Codec: r.codec, Manifest: r.m, Workers: 2,
 		Scratch: Scratch{
 			Dir: r.dir, Mysqld: r.path, Memory: 128 << 20, From: r.from,
-			Replication: mysql.Replication{Account: mysql.Account(testenv.Accounts.Replication)},
+			Replication: mysql.Replication{Account: mysql.Account{User: testenv.Accounts.Replication.User,
+				Password: testenv.Accounts.Replication.Password}},
 			Target: func(cfg mysql.Config) (restore.Target, error) {
 				identity, _ := filepath.Glob(r.dir + "/*/server/data/auto.cnf")
 				require.Len(r.t, identity, 1)

@@ -46,6 +46,7 @@ func (s *Server) Join(ctx context.Context, addr string, as mysql.Replication) (s
 	if err != nil {
 		return "", err
 	}
+	as.Account = conn.Login{Addr: addr, Account: as.Account}.Accepted(ctx)
 	args := []any{host, number, as.Account.User, as.Account.Password}
 	security := ""
 	switch {

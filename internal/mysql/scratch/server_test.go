@@ -150,7 +150,8 @@ func TestARestoredServerReplicates(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, s.Remove()) })
 	db := restoredDB(t, s, executed)
 
-	as := mysql.Replication{Account: mysql.Account(testenv.Accounts.Replication)}
+	as := mysql.Replication{Account: mysql.Account{User: testenv.Accounts.Replication.User,
+		Password: testenv.Accounts.Replication.Password}}
 	seen, err := s.Join(t.Context(), master.Addr(), as)
 	require.NoError(t, err)
 	assert.Equal(t, "heartbeat of the link, no transaction", seen)
@@ -162,7 +163,8 @@ func TestARestoredServerReplicates(t *testing.T) {
 	assert.Contains(t, seen, "transactions ")
 
 	must(t, db, "STOP REPLICA")
-	for _, statement := range mysql.HeartbeatTable(mysql.Credentials{Probe: mysql.Account(testenv.Accounts.Probe)})[:2] {
+	for _, statement := range mysql.HeartbeatTable(mysql.Credentials{Probe: mysql.Account{User: testenv.Accounts.Probe.User,
+		Password: testenv.Accounts.Probe.Password}})[:2] {
 		do(statement)
 	}
 	do("INSERT INTO failoverd.heartbeat VALUES ('w1', UTC_TIMESTAMP(6))")

@@ -100,8 +100,8 @@ var arrows = map[string][]string{
 	"test/sim": {"topology", "promote", "journal", "publish", "watcher", "watcher/views", "api", "control", "backup", "backup/wire",
 		"follow/wire"},
 	// The wiring of the services: it may name adapters.
-	"app": {"api", "host/config", "host/textfile", "mysql", "mysql/doctor", "object", "object/s3"},
-	"app/dump": {"app", "api", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",
+	"app": {"api", "journal", "host/config", "host/textfile", "mysql", "mysql/doctor", "object", "object/s3"},
+	"app/dump": {"app", "api", "journal", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",
 		"host/capacity", "mysql/conn", "mysql/dump",
 		"mysql/load", "mysql/scratch", "object", "object/s3", "pki", "promote", "topology", "snapshot", "snapshot/binlog", "snapshot/restore",
 		"snapshot/search"},

@@ -116,7 +116,8 @@ func TestDoctorFixesWhatItMayAndAsksBefore(t *testing.T) {
 	server, probe := chain.Servers[0], testenv.Accounts.Probe.Password
 	a := testenv.Accounts
 	statements := conn.Grants(conn.Accounts{Probe: conn.Account{User: a.Probe.User, Password: probe},
-		Control: conn.Account(a.Control), Replication: conn.Account(a.Replication)})
+		Control: conn.Account{User: a.Control.User, Password: a.Control.Password}, Replication: conn.Account{User: a.Replication.User,
+			Password: a.Replication.Password}})
 	for _, statement := range append(append([]string{"SET GLOBAL super_read_only = OFF"}, statements...), "SET GLOBAL super_read_only = ON") {
 		require.NoError(t, server.Exec(t.Context(), statement))
 	}

@@ -1,0 +1,132 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+func (c *cli) passwordsCommand() *cobra.Command {
+	return commandGroup("passwords", "Rotate and show the passwords of failoverd's MySQL accounts",
+		c.passwordsRotateCommand(), c.passwordsShowCommand())
+}
+
+func (c *cli) passwordsRotateCommand() *cobra.Command {
+	var yes bool
+	var wait time.Duration
+	cmd := &cobra.Command{
+		Use:   "rotate PRODUCT",
+		Short: "Give a product new MySQL passwords, while writes go on",
+		Long: `Changes the passwords of the probe, control, replication and dump accounts on all servers of
+a product. A product that shares the passwords of the watchers' files gets its own.
+
+The replicas reconnect, and every session of these accounts from before is ended. That cuts
+off a replica outside the inventory if it uses failoverd's replication account.
+
+It is done when the new passwords log in at every server, and the former ones at none. After
+Ctrl-C both work, and the same command continues.
+
+Exit codes: 0 done, 3 refused, 4 not finished.`,
+		Example:           `  failoverd passwords rotate shop`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: c.products,
+		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
+			if wait <= 0 {
+				return usagef("--wait must be above 0")
+			}
+			if err := c.mayAsk(yes, yesOnly); err != nil {
+				return err
+			}
+			if _, err := client.Passwords(ctx, args[0]); err != nil { // a wrong name or certificate needs no question
+				return err
+			}
+			question := "Change the four passwords of " + args[0] + ", and end all sessions that have the present ones?"
+			if err := c.confirmUnless(ctx, yes, question); err != nil {
+				return err
+			}
+			return c.rotatePasswords(ctx, client, args[0], newPatience(wait))
+		}),
+	}
+	yesFlag(cmd, &yes)
+	cmd.Flags().DurationVar(&wait, "wait", 10*time.Minute, "how long to wait while it gets no further")
+	return c.remote(cmd)
+}
+
+// rotatePasswords asks the leader for one step after the other, until the rotation is done.
+func (c *cli) rotatePasswords(ctx context.Context, client *api.Client, product string, progress *patience) error {
+	line := c.newProgressLine()
+	defer line.end()
+	unfinished := func(why string) error {
+		return exitf(exitUnknown, "the rotation is not finished, so former passwords may still log in: %s", withoutControls(why)).
+			withHint("\"failoverd passwords rotate %s\" continues it", product)
+	}
+	var sofar api.Rotation
+	for leader := newPatience(c.limit(leaderReturns)); !sofar.Done; {
+		now, err := client.RotatePasswords(ctx, product, sofar)
+		if answer, is := errors.AsType[*api.Error](err); is && codeOf(answer.Code) == exitUsage ||
+			is && (answer.Code == api.Refused || answer.Code == api.Forbidden) {
+			return err
+		}
+		if err != nil && (ctx.Err() != nil || leader.over()) {
+			return unfinished(explainError(ctx, err).message)
+		} else if err != nil {
+			retry.Sleep(ctx, rotationPause)
+			continue
+		}
+		leader.renew()
+		for _, server := range now.Cleared {
+			if now.ID != sofar.ID || !slices.Contains(sofar.Cleared, server) {
+				line.end()
+				c.printf("%s %s has the new passwords, and no session from before\n", c.paint(console.Good, "✓"), server)
+				progress.renew()
+			}
+		}
+		if sofar = now; now.Waiting == "" {
+			continue
+		}
+		if progress.over() {
+			return unfinished(now.Waiting)
+		}
+		line.show(withoutControls(now.Waiting))
+		retry.Sleep(ctx, rotationPause)
+	}
+	line.end()
+	c.printf("%s: the new passwords log in at every server, and the former ones at none\n", product)
+	return nil
+}
+
+// rotationPause is the time between two tries of a step that has to wait.
+const rotationPause = time.Second
+
+func (c *cli) passwordsShowCommand() *cobra.Command {
+	return c.remote(&cobra.Command{
+		Use:   "show PRODUCT",
+		Short: "Print a product's MySQL passwords",
+		Long: `Prints the passwords of a product's probe, control, replication and dump accounts. You need
+them only for a server that you prepare by hand, or to repair an account.`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: c.products,
+		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
+			reply, err := client.Passwords(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			if reply.Own == nil {
+				return exitf(exitRefused, "%s has no passwords of its own: it has those that watcher.yaml names", args[0]).
+					withHint("\"failoverd passwords rotate %s\" gives it its own", args[0])
+			}
+			for _, account := range journal.Accounts {
+				c.printf("%-12s %s\n", account, reply.Own[account])
+			}
+			return nil
+		}),
+	})
+}

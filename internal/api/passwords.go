@@ -1,0 +1,53 @@
+package api
+
+import (
+	"context"
+	"crypto/rand"
+
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// NewPassword returns a password that fits CHANGE REPLICATION SOURCE, and has every kind of character that validate_password asks for.
+func NewPassword() string { return rand.Text() + "-a1Z" }
+
+// PasswordsReply has the newest MySQL passwords of a product. Own is empty if it has those of the watchers' files.
+type PasswordsReply struct {
+	Own journal.PasswordSet `json:"own,omitempty"`
+}
+
+// Rotation says how far a rotation of a product's passwords is. The zero value begins one, or resumes the open one. Send each answer back
+// for the next step, until it is Done.
+type Rotation struct {
+	ID uint64 `json:"id,omitempty"`
+	// Cleared are the servers at which only the new passwords log in, and the sessions from before have been ended.
+	Cleared []string `json:"cleared,omitempty"`
+	// Waiting says what keeps the next step from being taken.
+	Waiting string `json:"waiting,omitempty"`
+	Done    bool   `json:"done,omitempty"`
+}
+
+// Account returns one of the MySQL accounts.
+func (s *Settings) Account(which journal.Account) *Account {
+	return map[journal.Account]*Account{journal.ProbeAccount: &s.Probe, journal.ControlAccount: &s.Control,
+		journal.ReplicationAccount: &s.Replication, journal.DumpAccount: &s.Dump}[which]
+}
+
+// ForProduct returns the grant with the passwords for the host's MySQL server in its accounts.
+func (g Grant) ForProduct() Grant {
+	if g.Passwords != nil {
+		for _, account := range journal.Accounts {
+			g.Account(account).Password = g.Passwords[account]
+		}
+	}
+	return g
+}
+
+// Passwords returns the MySQL passwords of a product.
+func (c *Client) Passwords(ctx context.Context, product string) (PasswordsReply, error) {
+	return get[PasswordsReply](ctx, c, productPath(product, "passwords"), nil)
+}
+
+// RotatePasswords takes the next step of a rotation. It is safe to retry.
+func (c *Client) RotatePasswords(ctx context.Context, product string, sofar Rotation) (Rotation, error) {
+	return call[Rotation](ctx, c, productPath(product, "passwords"), sofar, false)
+}

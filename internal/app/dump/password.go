@@ -1,0 +1,80 @@
+package dump
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/google/renameio/v2"
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/host/owned"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/mysql"
+)
+
+// passwordFile is the path of the passwords that the leader has sent, one a line and the newest first. With it the service and the
+// commands on its host log in while no watcher answers.
+type passwordFile string
+
+func passwordFileOf(product string) passwordFile {
+	return passwordFile(filepath.Join(cmp.Or(os.Getenv("STATE_DIRECTORY"), "/var/lib/failoverd-dump"), "passwords-"+product))
+}
+
+// read returns none if the file cannot be read. The configured password is then the only one, and a login says whether it works.
+func (f passwordFile) read() []string {
+	text, _ := os.ReadFile(string(f))
+	return strings.Fields(string(text))
+}
+
+func (f passwordFile) add(password string) error {
+	all := append([]string{password}, slices.DeleteFunc(f.read(), func(p string) bool { return p == password })...)
+	text := strings.Join(all[:min(len(all), journal.PasswordsKept)], "\n") + "\n"
+	err := renameio.WriteFile(string(f), []byte(text), 0o600, renameio.WithTempDir(filepath.Dir(string(f))))
+	owned.Adopt(string(f))
+	return err
+}
+
+// dumpAccount returns the configured account, which tries the passwords from the leader before its own.
+func dumpAccount(cfg config.Dump) (mysql.Account, error) {
+	password, err := cfg.MySQL.Password.Read()
+	if err != nil {
+		return mysql.Account{}, fmt.Errorf("mysql.password: %w", err)
+	}
+	file := passwordFileOf(cfg.Product)
+	return mysql.Account{User: cfg.MySQL.User, Password: password}.WithKeyring(func() []string {
+		all := file.read()
+		if slices.Contains(all, password) {
+			return all
+		}
+		return append(all, password)
+	}), nil
+}
+
+// passwordKeeper stores the passwords that come with the leader's orders.
+type passwordKeeper struct {
+	file passwordFile
+	user string
+	log  hclog.Logger
+	// kept and failed are the IDs of the latest password that was stored, and of the latest that could not be.
+	kept, failed atomic.Uint64
+}
+
+// keep stores a password. That of another account than the configured one is not needed.
+func (k *passwordKeeper) keep(p wire.Password) {
+	if p.User == k.user {
+		if err := k.file.add(p.Password); err != nil {
+			if k.failed.Swap(uint64(p.ID)) != uint64(p.ID) {
+				k.log.Error("the new password of the dump account cannot be stored", "error", err)
+			}
+			return
+		}
+	}
+	k.kept.Store(uint64(p.ID))
+}

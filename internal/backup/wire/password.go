@@ -1,0 +1,30 @@
+package wire
+
+import (
+	"net/url"
+	"strconv"
+)
+
+// Password is the newest password of a product's dump account. Only a service that is known to belong to the product gets it.
+type Password struct {
+	ID       PasswordID `json:"id"`
+	User     string     `json:"user"`
+	Password string     `json:"password"`
+}
+
+// PasswordID names a Password. It is 0 for that of the service's configuration.
+type PasswordID uint64
+
+// AddTo adds the ID to a query, for the reason given at Schedule.Query.
+func (id PasswordID) AddTo(query url.Values) {
+	query.Set("passwordID", strconv.FormatUint(uint64(id), 10))
+}
+
+// ParsePasswordID is the inverse of PasswordID.AddTo. It returns nil for a query that does not say.
+func ParsePasswordID(query url.Values) *PasswordID {
+	id, err := strconv.ParseUint(query.Get("passwordID"), 10, 64)
+	if err != nil {
+		return nil
+	}
+	return new(PasswordID(id))
+}

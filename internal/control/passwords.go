@@ -1,0 +1,97 @@
+package control
+
+import (
+	"context"
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// Passwords returns the newest passwords of a product. Former ones stay here: they may be those of other products.
+func (s *Service) Passwords(ctx context.Context, product string) (api.PasswordsReply, error) {
+	if err := s.watcher.Confirm(ctx); err != nil {
+		return api.PasswordsReply{}, err
+	}
+	if own := s.watcher.State().Passwords[product]; own.ID != 0 {
+		return api.PasswordsReply{Own: own.Sets[0]}, nil
+	}
+	_, err := s.Product(product)
+	return api.PasswordsReply{}, err
+}
+
+func newPasswordSet() journal.PasswordSet {
+	set := journal.PasswordSet{}
+	for _, account := range journal.Accounts {
+		set[account] = api.NewPassword()
+	}
+	return set
+}
+
+// foundPasswords gives a product passwords of its own if the host has its first MySQL server.
+// While a watcher would not know them, it gets none.
+func (s *Service) foundPasswords(ctx context.Context, by Caller, product string, host journal.Host) error {
+	state := s.watcher.State()
+	if _, begun := state.FirstServer(product); begun || state.Products[product] != nil || state.Passwords[product].ID != 0 {
+		return nil
+	}
+	if s.accounts == nil || !hasMySQL(host.Roles) {
+		return nil
+	}
+	if outdated, _ := s.accounts.UnawareWatchers(); len(outdated) > 0 {
+		return nil
+	}
+	return s.commit(ctx, by, journal.Command{Passwords: &journal.PasswordChange{Product: product, New: newPasswordSet()}})
+}
+
+// withPasswords puts the product's own passwords into a grant, if it has any. A host gets the dump account's only if it takes the backups,
+// or may have to create that account.
+func withPasswords(grant api.Grant, own journal.Passwords, roles []journal.HostRole) api.Grant {
+	if !hasMySQL(roles) {
+		return grant
+	}
+	grant.Passwords = journal.PasswordSet{}
+	for _, account := range journal.Accounts {
+		switch {
+		case account == journal.DumpAccount && !grant.First && !grant.Known && !slices.Contains(roles, journal.DumpHost):
+		case own.ID != 0:
+			grant.Passwords[account] = own.Sets[0][account]
+		default:
+			grant.Passwords[account] = grant.Account(account).Password
+		}
+	}
+	if slices.Contains(roles, journal.WatcherHost) { // its files get the installation's
+		return grant
+	}
+	return grant.ForProduct()
+}
+
+// MayHaveDumpPassword reports whether the caller's certificate is bound to the product, and names one of its servers.
+func (s *Service) MayHaveDumpPassword(by Caller, product string) bool {
+	p, err := s.Product(product)
+	if err != nil || !slices.Contains(by.Identity.Products, product) {
+		return false
+	}
+	_, known := p.Chain.Server(by.Identity.Name)
+	return known
+}
+
+// dumpPassword returns the password that the dump service which sent the report lacks, or nil.
+func (s *Service) dumpPassword(product string, report wire.Report) *wire.Password {
+	own := s.watcher.State().Passwords[product]
+	if own.ID == 0 || s.installation == nil || report.Password == nil || *report.Password == wire.PasswordID(own.ID) {
+		return nil
+	}
+	return &wire.Password{ID: wire.PasswordID(own.ID), User: s.installation.Settings().Dump.User, Password: own.Sets[0][journal.DumpAccount]}
+}
+
+// rotationFindings warns of a rotation that was not finished.
+func (s *Service) rotationFindings(product string) []api.Finding {
+	if !s.watcher.State().Passwords[product].Rotating {
+		return nil
+	}
+	const found = "a rotation of the passwords is not finished"
+	return []api.Finding{{Product: product, Level: api.LevelWarn, Check: "passwords", Found: found,
+		Text: found + ": the former ones may still log in", Fix: "failoverd passwords rotate " + product}}
+}

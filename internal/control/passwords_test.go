@@ -1,0 +1,89 @@
+package control_test
+
+import (
+	"context"
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// unchanging are servers that keep the passwords of the files.
+type unchanging struct {
+	control.Accounts
+	outdated []string
+}
+
+func (u unchanging) UnawareWatchers() (outdated, unheard []string) { return u.outdated, nil }
+
+func (unchanging) Count(context.Context, topology.Server, string) (int, error) { return 1, nil }
+
+func (unchanging) LogsIn(_ context.Context, _ topology.Server, as api.Account) (bool, error) {
+	return as.Password == "secret-mysql", nil
+}
+
+func (unchanging) Change(context.Context, topology.Server, api.Account, string) error {
+	return promote.ErrUnreachable
+}
+
+func withAccounts(t *testing.T, accounts control.Accounts) enrolling {
+	e := newEnrolling(t)
+	e.service = control.New(e.Backend, control.Config{Clock: control.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
+		Installation: e.issuer, Accounts: accounts})
+	return e
+}
+
+func TestAHostOfANewProductGetsOnlyThatProductsPasswords(t *testing.T) {
+	e := withAccounts(t, unchanging{})
+	dump := e.mustEnroll(e.request("d", "wiki", journal.DumpHost))
+	first := e.mustEnroll(e.request("a", "wiki", journal.WatcherHost, journal.DatabaseHost))
+	second := e.mustEnroll(e.request("b", "wiki", journal.DatabaseHost))
+	other := e.mustEnroll(e.request("c", "blog", journal.DatabaseHost))
+
+	own := e.State().Passwords["wiki"].Sets[0]
+	assert.Equal(t, own[journal.DumpAccount], dump.Dump.Password)
+	assert.Equal(t, own[journal.DumpAccount], first.ForProduct().Dump.Password)
+	assert.Equal(t, "secret-mysql", first.Control.Password, "for the watcher's files")
+	assert.Equal(t, own[journal.ControlAccount], second.Control.Password)
+	for password, grants := range map[string][]api.Grant{"secret-mysql": {dump, second, other}, own[journal.DumpAccount]: {second, other},
+		own[journal.ControlAccount]: {other}} {
+		text, err := json.Marshal(grants)
+		require.NoError(t, err)
+		assert.NotContains(t, string(text), password)
+	}
+}
+
+func TestNoProductGetsOwnPasswordsBesideAnOlderWatcher(t *testing.T) {
+	e := withAccounts(t, unchanging{outdated: []string{"w2"}})
+	assert.Equal(t, "secret-mysql", e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost)).Control.Password)
+	_, err := e.service.RotatePasswords(t.Context(), ada, "shop", api.Rotation{})
+	assert.Contains(t, control.AsError(err).Help, "upgrade w2")
+	assert.Empty(t, e.State().Passwords)
+}
+
+func TestARotationIsResumedUnlessACertificateWasRevokedMeanwhile(t *testing.T) {
+	e := withAccounts(t, unchanging{})
+	step := func(sofar api.Rotation) api.Rotation {
+		now, err := e.service.RotatePasswords(t.Context(), ada, "shop", sofar)
+		require.NoError(t, err)
+		require.NotEmpty(t, now.Waiting)
+		return now
+	}
+	begun := step(api.Rotation{})
+	assert.Equal(t, begun.ID, step(api.Rotation{}).ID)
+
+	e.Must(journal.Command{Revoke: &journal.Revocation{Keys: []string{"the key of a removed host"}}})
+	begun.Cleared = []string{"db1"}
+	anew := step(begun)
+
+	assert.Greater(t, anew.ID, begun.ID)
+	assert.Empty(t, anew.Cleared)
+	assert.Len(t, e.State().Passwords["shop"].Sets, 3)
+}

@@ -1,0 +1,105 @@
+package control
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// whyNotChangeAccounts says why the master would not commit an ALTER USER at once. While one waits, nobody can log in.
+func whyNotChangeAccounts(seen *topology.Assessment) string {
+	master := seen.Chain.Master()
+	switch facts, _ := seen.Facts(master); {
+	case facts == nil || !facts.Open():
+		return "the master " + master + " is not writable"
+	case facts.Source.Enabled && facts.Source.Clients < max(facts.Source.Acks, 1):
+		return "commits at " + master + " wait for an acker"
+	}
+	return seen.CommitsHang()
+}
+
+// whyNotClear says why the server's sessions cannot be ended now, or why one of its replicas could not log in again.
+func whyNotClear(seen *topology.Assessment, server topology.Server) string {
+	if facts, _ := seen.Facts(server.Name); facts == nil || !seen.Up(server.Name) {
+		return fmt.Sprintf("%s does not answer (%s): start it, replace it, or remove it with \"failoverd host remove %[1]s\"", server.Name,
+			seen.Contacts(server.Name))
+	}
+	for _, other := range seen.Chain.Servers {
+		switch facts, _ := seen.Facts(other.Name); {
+		case facts == nil || !seen.Up(other.Name):
+			if seen.Chain.IsAcker(other.Name) && other.Name != server.Name && seen.Alive(other.Name) {
+				return "the acker " + other.Name + " cannot be examined"
+			}
+		case facts.Clone != nil && facts.Clone.State == topology.CloneInProgress &&
+			(other.Name == server.Name || facts.Clone.Source == server.Addr()):
+			return other.Name + " is being cloned"
+		case promote.ReceivesFrom(seen, other.Name, server) && facts.Link.SQL != topology.On:
+			return fmt.Sprintf("the applier of %s is stopped, so its link cannot be given the new password", other.Name)
+		}
+	}
+	return ""
+}
+
+// whyNotLinked says why a server's link does not log in at its source.
+func whyNotLinked(seen *topology.Assessment, server topology.Server) string {
+	facts, _ := seen.Facts(server.Name)
+	if facts == nil || facts.Link == nil || facts.Link.IO != topology.Connecting {
+		return ""
+	}
+	why := fmt.Sprintf("the link of %s is connecting (%s)", server.Name, cmp.Or(facts.Link.IOError, "no error"))
+	if may, whyNot := seen.Chain.MayAct(seen.Now, topology.Mend); !may && facts.Link.Drifted() {
+		why += ", and is not repaired: " + whyNot
+	}
+	return why
+}
+
+// whyNotCaughtUp says, after a colon, why a replica has not executed what the master has. It is empty if the replica only lags.
+func whyNotCaughtUp(seen *topology.Assessment, server topology.Server) string {
+	switch facts, _ := seen.Facts(server.Name); {
+	case facts == nil || server.Seat == topology.Master:
+		return ""
+	case facts.Link == nil || facts.Link.IO == topology.Off || facts.Link.SQL != topology.On:
+		return ": it does not replicate"
+	case facts.Link.IO == topology.Connecting:
+		return ": " + whyNotLinked(seen, server)
+	case server.Delay > 0:
+		return fmt.Sprintf(": it is delayed by %s", server.Delay)
+	}
+	return ""
+}
+
+// dumpService returns the latest report of the product's dump service, or nil if none runs.
+func (r *rotation) dumpService() *api.Copies {
+	if copies := r.DumpServices.BackupStatus(r.product, r.clock.Now()); copies != nil && !copies.Away {
+		return copies
+	}
+	return nil
+}
+
+// dumpServiceLacks says that a running dump service has not stored the new password yet.
+func (r *rotation) dumpServiceLacks() string {
+	dump := r.dumpService()
+	if dump == nil || dump.Password != nil && *dump.Password == wire.PasswordID(r.ID) {
+		return ""
+	}
+	return fmt.Sprintf("the dump service at %s has not stored the new password: if that lasts, see \"journalctl -u failoverd-dump\" there",
+		dump.Server)
+}
+
+// backupsNeed says why ending the server's sessions would disturb the backups.
+func (r *rotation) backupsNeed(server topology.Server) string {
+	p, dump := r.watcher.State().Products[r.product], r.dumpService()
+	switch {
+	case dump == nil && server.Seat == topology.Dump && p != nil && p.Encryption != nil: // it has had one
+		return fmt.Sprintf("the dump service at %s does not report: \"systemctl start failoverd-dump\" there", server.Name)
+	case dump == nil || dump.Server != server.Name:
+		return ""
+	case dump.Running != nil:
+		return "a snapshot of " + server.Name + " is being taken"
+	}
+	return r.dumpServiceLacks()
+}

@@ -1,0 +1,86 @@
+package journal
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Account is one of failoverd's MySQL accounts, whatever its user name is.
+type Account string
+
+// The accounts. They are a wire format.
+const (
+	ProbeAccount       Account = "probe"
+	ControlAccount     Account = "control"
+	ReplicationAccount Account = "replication"
+	DumpAccount        Account = "dump"
+)
+
+// Accounts lists every account.
+var Accounts = []Account{ProbeAccount, ControlAccount, ReplicationAccount, DumpAccount}
+
+// PasswordSet has a password for each account.
+type PasswordSet map[Account]string
+
+// String keeps the passwords out of whatever prints a state or a command.
+func (PasswordSet) String() string { return "(passwords)" }
+
+// Passwords are a product's own. They outlive its inventory, for its servers keep them. Watchers up to 0.3.0 do not know them.
+type Passwords struct {
+	// ID is the journal index that made the newest set. It is 0 for a product that has the passwords of the watchers' files.
+	ID uint64 `json:"id"`
+	// Sets has the newest first. A server that lags, or was restored from an old backup, has a former one.
+	Sets []PasswordSet `json:"sets"`
+	// Rotating says that a former set may still log in somewhere.
+	Rotating bool `json:"rotating,omitempty"`
+}
+
+// PasswordsKept limits the sets of a product. Each costs a login at a server that accepts none.
+const PasswordsKept = 8
+
+// Of returns the passwords of one account, the newest first.
+func (p Passwords) Of(account Account) (all []string) {
+	for _, set := range p.Sets {
+		all = append(all, set[account])
+	}
+	return all
+}
+
+// PasswordChange gives a product new passwords. Without New it ends the rotation.
+type PasswordChange struct {
+	Product string `json:"product"`
+	// After is the Passwords.ID that the leader saw.
+	After uint64      `json:"after,omitempty"`
+	New   PasswordSet `json:"new,omitempty"`
+	// Files are the passwords of the watchers' files. They go with the first rotation of a product whose servers have them.
+	Files PasswordSet `json:"files,omitempty"`
+}
+
+func (s *State) passwords(index uint64, c Command) error {
+	change := c.Passwords
+	now := s.Passwords[change.Product]
+	if now.ID != change.After || change.New == nil && !now.Rotating {
+		return fmt.Errorf("the passwords of %s have changed meanwhile: %w", change.Product, ErrStale)
+	}
+	what := "passwords rotated"
+	if now.Rotating = false; change.New != nil {
+		sets := slices.Concat([]PasswordSet{change.New}, now.Sets)
+		if change.Files != nil {
+			sets = append(sets, change.Files)
+		}
+		now, what = Passwords{ID: index, Sets: sets[:min(len(sets), PasswordsKept)], Rotating: len(sets) > 1}, "password rotation begun"
+	}
+	all := map[string]Passwords{} // readers of the state keep their own map
+	maps.Copy(all, s.Passwords)
+	all[change.Product], s.Passwords = now, all
+	if p := s.Products[change.Product]; p != nil {
+		s.record(Entry{ID: index, At: c.At, Product: change.Product, What: what, Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch})
+	}
+	return nil
+}
+
+// RevokedSince reports whether a certificate was revoked after the journal entry with this index.
+func (s *State) RevokedSince(index uint64) bool {
+	return slices.ContainsFunc(s.Revocations, func(r Revocation) bool { return r.ID > index })
+}

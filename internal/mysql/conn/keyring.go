@@ -1,0 +1,75 @@
+package conn
+
+import (
+	"context"
+	"database/sql/driver"
+
+	mysqldriver "github.com/go-sql-driver/mysql"
+)
+
+// keyring is asked at each login, for passwords change while connections are in use.
+type keyring struct{ passwords func() []string }
+
+// WithKeyring returns the account with passwords that may change. passwords returns them, the newest first, or none for a.Password.
+func (a Account) WithKeyring(passwords func() []string) Account {
+	a.keyring = &keyring{passwords}
+	return a
+}
+
+// Passwords returns those that the account may have at a server, the newest first. There is at least one.
+func (a Account) Passwords() []string {
+	if a.keyring != nil {
+		if all := a.keyring.passwords(); len(all) > 0 {
+			return all
+		}
+	}
+	return []string{a.Password}
+}
+
+// try calls login with each password, until one is not refused. It returns that one, or else the newest.
+func (a Account) try(login func(password string) error) (string, error) {
+	all := a.Passwords()
+	for _, password := range all {
+		if err := login(password); len(all) == 1 || ErrorNumber(err) != CodeAccessDenied {
+			return password, err
+		}
+	}
+	return all[0], login(all[0]) // the server may have got it between two tries
+}
+
+// Connector is NewConnector with each password of the account in turn, in place of config.Passwd.
+func (a Account) Connector(config *mysqldriver.Config) driver.Connector {
+	return keyringConnector{connector{config: config}, a}
+}
+
+type keyringConnector struct {
+	connector
+	account Account
+}
+
+// Connect implements driver.Connector.
+func (c keyringConnector) Connect(ctx context.Context) (cn driver.Conn, err error) {
+	_, err = c.account.try(func(password string) (err error) {
+		once, config := c.connector, *c.config
+		config.Passwd, once.config = password, &config
+		cn, err = once.Connect(ctx)
+		return err
+	})
+	return cn, err
+}
+
+// Accepted returns the account with the one password that the server takes now, for clients that cannot try several, such as a replica.
+// It logs in only if there are several. If the server does not say, it guesses.
+func (l Login) Accepted(ctx context.Context) Account {
+	account := l.Account
+	if all := account.Passwords(); len(all) == 1 {
+		return Account{User: account.User, Password: all[0]}
+	}
+	password, _ := account.try(func(password string) error {
+		l.Account = Account{User: account.User, Password: password}
+		s := Open(ctx, l, ForReading)
+		defer s.Close()
+		return s.Err
+	})
+	return Account{User: account.User, Password: password}
+}
