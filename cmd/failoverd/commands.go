@@ -27,12 +27,12 @@ func (c *cli) addCommands(root *cobra.Command) {
 		c.brakeCommand(), c.verifyDataCommand(), c.waitCommand())
 	section("Servers", commandGroup("server", "Add, rebuild and maintain the MySQL servers of a product",
 		c.addServerCommand(), c.rebuildCommand(), c.maintenanceCommand(), c.markDeadCommand(), c.makeCandidateCommand(), c.handOverCommand()))
-	section("Products", c.adoptCommand(), c.applyCommand(), c.inventoryCommand(), c.rollingRestartCommand())
+	section("Products", c.adoptCommand(), c.applyCommand(), c.inventoryCommand(), c.passwordsCommand(), c.rollingRestartCommand())
 	section("Backups", commandGroup("backup", "Take, list, verify and restore backups in object stores",
 		append(append([]*cobra.Command{c.backupRunCommand()}, c.snapshotCommands()...), c.backupLogCommand(), c.restoreCommand(),
 			c.backupExportCommand(), c.drillCommand())...))
 	section("Watchers", watchers)
-	section("Set up", c.initCommand(), c.enrollCommand(), c.leaveCommand(), c.tokenCommand(), c.hostCommand(), c.passwordsCommand(),
+	section("Set up", c.initCommand(), c.enrollCommand(), c.leaveCommand(), c.tokenCommand(), c.hostCommand(),
 		c.grantsCommand(), c.tlsCommand(), c.keyCommand(), c.storeCommand(), c.notifyCommand())
 	section("Run", c.serveCommand(), c.followCommand(), c.guardCommand(), c.rewindCommand(), newDemoCommand())
 	root.AddCommand(c.versionCommand(), c.manCommand(root), keepLoginsCommand())

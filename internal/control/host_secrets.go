@@ -50,7 +50,8 @@ func secretsOf(state *journal.State, host journal.HostRecord) (secrets []api.Kno
 	knew := func(what, change string) { secrets = append(secrets, api.KnownSecret{What: what, Change: change}) }
 	watcher := host.Has(journal.WatcherHost)
 	for _, product := range state.Names() {
-		if watcher || hasMySQL(host.Roles) {
+		shared := state.Passwords[product].ID == 0 // it has the passwords of the watchers' files, which other products have had too
+		if watcher || hasMySQL(host.Roles) && (shared || slices.Contains(host.Products, product)) {
 			knew("the MySQL passwords of "+product, "failoverd passwords rotate "+product)
 		}
 	}

@@ -92,6 +92,8 @@ func moveAndRemoveHost(t *trial) {
 	t.run(leaving, logIn)
 	said = t.typeBlock("host remove")
 	assert.Contains(t, said, "failoverd passwords rotate shop")
+	said, _ = t.try(leaving, logIn)
+	assert.Contains(t, said, "Access denied")
 	assert.Len(t, t.hosts(), 3)
 	assert.Empty(t, t.sql(leaving, "SHOW REPLICA STATUS"))
 	t.assertRevoked(leaving, "/etc/failoverd", "watcher", "guard")

@@ -110,7 +110,7 @@ var arrows = map[string][]string{
 		"publish", "topology"},
 	"app/serve": {"app", "api", "api/server",
 		"cluster", "control", "host/config", "host/owned", "host/stall", "host/textfile", "journal", "mysql", "mysql/checksum",
-		"mysql/doctor", "mysql/errant", "notify", "object", "object/s3", "panel", "panel/login", "pki", "promote", "publish",
+		"mysql/conn", "mysql/doctor", "mysql/errant", "notify", "object", "object/s3", "panel", "panel/login", "pki", "promote", "publish",
 		"snapshot", "topology", "verify", "watcher",
 		"watcher/hook", "watcher/views"},
 	// What the commands and the demo print with.
