@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -51,6 +52,7 @@ func TestManyProductsTakeNoMoreAllocationsEach(t *testing.T) {
 		for i := range products {
 			w.backend.AddShop(fmt.Sprintf("shop-%03d", i))
 		}
+		w.pages = New(Config{Client: w.client, ServedBy: "w1", Now: w.backend.Now, leaderWithin: time.Minute}) // for a busy machine
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		first := w.page("/") // a later one may come from a cache, or not

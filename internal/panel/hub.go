@@ -1,6 +1,7 @@
 package panel
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"slices"
@@ -104,7 +105,7 @@ func (h *hub) ask(ctx context.Context, last snapshot) *snapshot {
 	next := last
 	next.number++
 	asked := h.Now()
-	status, err := h.status(ctx, leaderWithin, false)
+	status, err := h.status(ctx, cmp.Or(h.leaderWithin, leaderWithin), false)
 	if err != nil {
 		status, err = h.status(ctx, anyWithin, true)
 	}

@@ -28,6 +28,9 @@ type Config struct {
 	Logger   hclog.Logger
 	// Now is time.Now unless a test says otherwise.
 	Now func() time.Time
+
+	// leaderWithin, if set, takes the place of the constant.
+	leaderWithin time.Duration
 }
 
 // panel serves the pages.
