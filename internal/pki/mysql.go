@@ -19,6 +19,21 @@ import (
 // mysqlUnit marks the certificate of a MySQL server. It is no role, and gives no access.
 const mysqlUnit = "mysql"
 
+// NewMySQLKey returns a new key for a MySQL server's certificate, and its public part in PKIX form. It is RSA, as the one that mysqld
+// makes: servers and clients may be limited to the ciphers that work with that.
+func NewMySQLKey() (keyPEM, public []byte, err error) {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		return nil, nil, err
+	}
+	public, err = x509.MarshalPKIXPublicKey(key.Public())
+	return encodeRSA(key), public, err
+}
+
+func encodeRSA(key *rsa.PrivateKey) []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
+}
+
 // SignMySQL returns the certificate of a MySQL server at address, followed by the issuer's own, in PEM form. It is valid as long as
 // the CA: MySQL's clients ask for no revocation, and a renewal that fails would lock applications out.
 func (i *Issuer) SignMySQL(public crypto.PublicKey, name, address string) (chainPEM []byte, err error) {
@@ -27,6 +42,7 @@ func (i *Issuer) SignMySQL(public crypto.PublicKey, name, address string) (chain
 		return nil, err
 	}
 	template.NotAfter, template.URIs, template.ExtKeyUsage = i.cert.NotAfter, nil, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	template.KeyUsage |= x509.KeyUsageKeyEncipherment // for ciphers that exchange keys by RSA
 	der, err := x509.CreateCertificate(rand.Reader, template, i.cert, public, i.key)
 	if err != nil {
 		return nil, fmt.Errorf("sign the certificate of %s: %w", name, err)
@@ -69,8 +85,7 @@ func (i *Issuer) LoginKeys(product string) (private, public []byte, err error) {
 	key.D = new(big.Int).ModInverse(e, totient)
 	key.Precompute()
 	der, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
-	return pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}),
-		pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}), errors.Join(err, key.Validate())
+	return encodeRSA(key), pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}), errors.Join(err, key.Validate())
 }
 
 // Maker says who has made the certificate of a MySQL server.

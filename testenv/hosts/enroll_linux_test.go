@@ -52,6 +52,7 @@ func fromOneServer(t *trial) {
 	t.configureMySQL(t.db(1), "gtid_mode=OFF enforce_gtid_consistency=OFF")
 	t.openShop()
 	require.Equal(t, "OFF", t.sql(t.db(1), "SELECT @@gtid_mode"))
+	t.run(t.db(1), ownPasswords) // the other hosts keep root's login by the socket
 	process := t.run(t.db(1), mysqldProcess)
 	t.setUpAsThePageSays()
 	t.note("%s", t.setUp)

@@ -12,7 +12,7 @@ import (
 // The servers require TLS from the beginning. The application and one client verify them through the proxy.
 func tlsRequired(t *trial) {
 	for _, h := range t.site.Hosts {
-		t.configureMySQL(h, "require_secure_transport=ON")
+		t.configureMySQL(h, "require_secure_transport=ON tls_version=TLSv1.2 ssl_cipher=ECDHE-RSA-AES256-GCM-SHA384")
 	}
 	t.setUpAsThePageSays()
 	t.awaitHealthy()

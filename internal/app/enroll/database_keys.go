@@ -2,7 +2,6 @@ package enroll
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"io/fs"
 	"os"
@@ -39,6 +38,8 @@ func (d *database) planKeys(p *Plan) {
 	if maker == pki.ByMySQL && !d.unused() {
 		p.note("Clients that verify MySQL's own %s need %s from now on. Those with a copy of its %s need the new one after MySQL's next start.",
 			mysqlCA, caFile, publicRSA)
+		p.note("If clients log in with a certificate of that CA, append %s to %s at the other servers, and run ALTER INSTANCE RELOAD TLS there.",
+			d.inDataDir(mysqlCA)+formerSuffix, mysqlCA)
 	}
 }
 
@@ -82,14 +83,7 @@ func askForKeys(ctx context.Context) (keyPEM []byte, keys api.MySQLKeys, err err
 	if err != nil {
 		return nil, keys, err
 	}
-	if keyPEM, err = pki.NewKey(); err != nil {
-		return nil, keys, err
-	}
-	key, err := pki.ParseKey(keyPEM)
-	if err != nil {
-		return nil, keys, err
-	}
-	public, err := x509.MarshalPKIXPublicKey(key.Public())
+	keyPEM, public, err := pki.NewMySQLKey()
 	if err == nil {
 		keys, err = c.MySQLKeys(ctx, api.MySQLKeysRequest{PublicKey: public})
 	}

@@ -14,7 +14,7 @@ import (
 const loginsName = "/zz-failoverd-logins"
 
 // KeepLogins runs before mysqld starts. After a clone it lets that start give root and Debian's maintenance account this host's
-// passwords back. An init_file of a person's own is not displaced.
+// logins back. An init_file of a person's own is not displaced.
 func KeepLogins(ctx context.Context) error {
 	options, err := command(ctx, "my_print_defaults", "mysqld", "server")
 	dir, datadir := optionDir(), "/var/lib/mysql"
@@ -35,9 +35,6 @@ func KeepLogins(ctx context.Context) error {
 	root, _ := command(ctx, "my_print_defaults", "--show", "client", "mysql") // a file that is missing has no password
 	maintenance, _ := command(ctx, "my_print_defaults", "--defaults-file=/etc/mysql/debian.cnf", "--show", "client")
 	statements := file{dir + loginsName + ".sql", local.LoginsInitFile(maintenance, root), private}
-	if statements.content == "" {
-		return nil
-	}
 	mysqld, err := user.Lookup("mysql")
 	if err != nil {
 		return err

@@ -21,9 +21,13 @@ func TestAReplicaKeepsItsSettingsButSuperReadOnly(t *testing.T) {
 	assert.NotContains(t, f.ReplicaAlone(false).Replace(options), "rpl_semi_sync_replica_enabled")
 }
 
-func TestOnlyLoginsWithAPasswordAreKeptAfterAClone(t *testing.T) {
-	assert.Empty(t, LoginsInitFile("--user=debian-sys-maint\n--socket=/run/mysqld/mysqld.sock", ""))
-	assert.Contains(t, LoginsInitFile("--password=old\n--password=a=b"), "ALTER USER IF EXISTS 'root'@localhost IDENTIFIED BY 'a=b';\n")
+func TestLoginsInitFileKeepsPasswordsAndElseTheSocket(t *testing.T) {
+	without := LoginsInitFile("--user=debian-sys-maint\n--socket=/run/mysqld/mysqld.sock", "")
+	assert.NotContains(t, without, "IDENTIFIED BY")
+	assert.Contains(t, without, "auth_socket")
+	with := LoginsInitFile("", "--password=old\n--password=a=b")
+	assert.Contains(t, with, "ALTER USER IF EXISTS 'root'@localhost IDENTIFIED BY 'a=b';\n")
+	assert.NotContains(t, with, "auth_socket")
 }
 
 func TestAMasterThatLeavesKeepsOnlyTheAccountForReplication(t *testing.T) {

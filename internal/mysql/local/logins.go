@@ -11,24 +11,31 @@ import (
 // ClonedAccounts returns the file that is in a data directory between a clone and the next start. It has the donor's accounts.
 func ClonedAccounts(datadir string) string { return filepath.Join(datadir, "mysql.ibd.#clone") }
 
-// LoginsInitFile returns an init_file that gives local accounts the passwords with which this host's clients log in, or "" if they
-// use none. Each of clients is what "my_print_defaults --show" prints for one. The server stays read-only, and logs nothing of it.
-func LoginsInitFile(clients ...string) string {
-	var statements string
-	for _, options := range clients {
-		values := map[string]string{}
-		for line := range strings.Lines(options) {
-			name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
-			values[name] = value
-		}
-		if password := values["--password"]; password != "" {
-			statements += "ALTER USER IF EXISTS " + sqltext.String(cmp.Or(values["--user"], "root")) + "@localhost IDENTIFIED BY " +
-				sqltext.String(password) + ";\n"
-		}
+// rootBySocket lets the system's root log in as MySQL's, if that has a password and the server has the plugin. It cannot fail.
+const rootBySocket = `SET @s = IF(EXISTS(SELECT 1 FROM mysql.user WHERE User = 'root' AND Host = 'localhost' AND authentication_string <> '')
+AND EXISTS(SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'auth_socket' AND PLUGIN_STATUS = 'ACTIVE'),
+'ALTER USER root@localhost IDENTIFIED WITH auth_socket', 'DO 0');
+PREPARE s FROM @s;
+EXECUTE s;
+`
+
+// LoginsInitFile returns an init_file that lets this host's maintenance scripts and its root log in as they did before a clone.
+// Each argument is what "my_print_defaults --show" prints for that client. The server stays read-only, and logs nothing of it.
+func LoginsInitFile(maintenance, root string) string {
+	return "SET SESSION sql_log_bin = OFF, sql_mode = '';\nSET GLOBAL super_read_only = OFF;\n" +
+		passwordOf(maintenance) + cmp.Or(passwordOf(root), rootBySocket) + "SET GLOBAL super_read_only = ON;\n"
+}
+
+// passwordOf returns the statement that gives a client's account the password in its options, or "" if they have none.
+func passwordOf(options string) string {
+	values := map[string]string{}
+	for line := range strings.Lines(options) {
+		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
+		values[name] = value
 	}
-	if statements == "" {
+	if values["--password"] == "" {
 		return ""
 	}
-	return "SET SESSION sql_log_bin = OFF, sql_mode = '';\nSET GLOBAL super_read_only = OFF;\n" + statements +
-		"SET GLOBAL super_read_only = ON;\n"
+	return "ALTER USER IF EXISTS " + sqltext.String(cmp.Or(values["--user"], "root")) + "@localhost IDENTIFIED BY " +
+		sqltext.String(values["--password"]) + ";\n"
 }
