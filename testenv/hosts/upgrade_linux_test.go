@@ -1,6 +1,8 @@
 package hosts
 
 import (
+	"time"
+
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/promote"
@@ -35,10 +37,13 @@ func upgradeEnrolled(t *trial) {
 
 	logIn := `MYSQL_PWD=$(cat /etc/failoverd/secrets/control) mysql --no-defaults -h "$DB1" -u failoverd -e 'DO 0'`
 	t.run(t.db(3), logIn)
+	upgrade := t.since
+	t.since = time.Now() // the proxy of 0.3.0 cuts its connections when it is restarted
 	t.Log(t.run(t.db(1), asRoot+"failoverd passwords rotate shop --yes"))
 	said, _ := t.try(t.db(3), logIn)
 	assert.Contains(t, said, "Access denied", "the password that 0.3.0 has made")
 	t.assertNoClientError()
+	t.since = upgrade
 	t.awaitScript(t.desk(), "failoverd backup now shop")
 
 	t.Log(t.run(t.db(1), asRoot+"failoverd host remove db3 --yes"))
