@@ -39,6 +39,9 @@ func (l *leaving) planRemoval(ctx context.Context, p *Plan) {
 			patterns = append(patterns, etc(name))
 		}
 	}
+	if slices.Contains(patterns, caFile) && exists(caFile) {
+		p.note("MySQL keeps its certificate. Give clients that verify it with %s a copy of that file first: it is removed.", caFile)
+	}
 	p.remove(append(patterns, stateDir, enrolledFile)) // while one of the last two is there, the command continues
 	if exists(etc("identity.txt")) {
 		l.outcome = append(l.outcome, "The backups stay in their store. Save their key "+etc("identity.txt")+": a purge deletes it.")

@@ -220,5 +220,5 @@ func droppedUsers() []string {
 	if users := strings.Fields(string(listed)); len(users) > 0 {
 		return users
 	}
-	return []string{"failoverd", "failoverd_probe", "failoverd_dump"}
+	return []string{"failoverd", "failoverd_probe", local.DumpUser}
 }

@@ -27,6 +27,9 @@ type Facts struct {
 	HasReplicas bool
 }
 
+// DumpUser is the account of the dump service. It reads the binary log as a replica does, and is none.
+const DumpUser = "failoverd_dump"
+
 const systemSchemas = "('mysql', 'sys', 'information_schema', 'performance_schema')"
 
 // moreThanHeartbeatSQL is true if the database of the write probes has anything but their table.
@@ -47,7 +50,7 @@ var factsSQL = []string{
 		"AND ENGINE <> 'InnoDB' AND TABLE_SCHEMA NOT IN " + systemSchemas + " LIMIT 10",
 	"SELECT 'source', CONCAT(HOST, ':', PORT) FROM performance_schema.replication_connection_configuration WHERE HOST <> '' " +
 		"ORDER BY CHANNEL_NAME LIMIT 1",
-	"SELECT 'replica', ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' LIMIT 1",
+	"SELECT 'replica', ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' AND USER <> '" + DumpUser + "' LIMIT 1",
 }
 
 // Facts reads the server's facts.
