@@ -38,6 +38,8 @@ type Error struct {
 	Plan uint64 `json:"plan,omitempty"`
 	// Copy is set when a rebuild was refused for lack of a donor, and the server can be restored from a backup instead.
 	Copy *CopyInstead `json:"copy,omitempty"`
+	// Revoked is true if the request is Forbidden because the caller's certificate was revoked.
+	Revoked bool `json:"revoked,omitempty"`
 }
 
 // CopyInstead is part of the Error for a refused rebuild. It suggests restoring the named server from a backup instead of cloning it.

@@ -105,7 +105,25 @@ func moveAndRemoveHost(t *trial) {
 	t.newMachine(leaving)
 	t.replace(leaving, first)
 	t.assertWhole()
+	t.replaceLivingDumpHost()
 }
+
+// replaceLivingDumpHost sees that a dump host that was taken out ends its backups, also after a restart, and can leave and come back.
+func (t *trial) replaceLivingDumpHost() {
+	dump := t.db(4)
+	t.ledger.writeTo(t.master().Address + ":3306") // the proxy goes with the dump host
+	token := tokenText.FindString(t.run(t.desk(), "failoverd token create --replace db4 --yes"))
+	t.run(dump, "systemctl restart failoverd-dump")
+	t.awaitScript(dump, "journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID failoverd-dump) | "+
+		"grep 'no snapshots are taken.*was revoked'")
+	t.run(dump, "failoverd leave --yes --cut-clients")
+	t.run(dump, "failoverd enroll --yes "+token)
+	t.ledger.writeTo(proxy)
+	t.assertWhole()
+	t.snapshotNow()
+}
+
+var tokenText = regexp.MustCompile(`fd1/\S+`)
 
 func oneLine(wrapped string) string { return strings.Join(strings.Fields(wrapped), " ") }
 
@@ -176,7 +194,7 @@ func (t *trial) typeBlock(containing string, names ...string) (said string) {
 	for _, text := range lines {
 		parts := prompt.FindStringSubmatch(text)
 		require.Regexp(t, oneCommand, parts[2])
-		token := regexp.MustCompile(`fd1/\S+`).FindString(said)
+		token := tokenText.FindString(said)
 		began := time.Now()
 		now := t.typeIn(t.site.Host(parts[1]), strings.Replace(parts[2], "TOKEN", token, 1))
 		t.Logf("%s  (%s)\n%s", text, time.Since(began).Round(100*time.Millisecond), now)

@@ -86,7 +86,7 @@ func (h *handler) refuseRevoked(w http.ResponseWriter, r *http.Request, who pki.
 		help = "enroll this host again, with a new key and a token from \"failoverd token create\""
 	}
 	w.Header().Set("Connection", "close") // the next connection may show a new certificate
-	writeError(w, &api.Error{Code: api.Forbidden, Message: why, Help: help})
+	writeError(w, &api.Error{Code: api.Forbidden, Message: why, Help: help, Revoked: true})
 }
 
 // reportRefusal asks the leader to record a refused caller in the history, if that is due.

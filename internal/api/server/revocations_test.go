@@ -37,6 +37,9 @@ func TestARevocationByNameOutlastsRenewalsAndSparesANewKey(t *testing.T) {
 
 	err = second.Pause(t.Context(), "shop", api.PauseRequest{Reason: "x"})
 	assert.Regexp(t, `the certificate of operator "bob" was revoked on .* by ada`, err)
+	var refusal *api.Error
+	require.ErrorAs(t, err, &refusal)
+	assert.True(t, refusal.Revoked)
 	assert.Nil(t, s.State().Products["shop"].Chain.Pause)
 	assert.True(t, first.isRefused(), "a replaced key that the watcher never saw")
 	renewal := pki.Renewal{CACert: s.path("ca.crt"), CAKey: s.path("ca.key")}

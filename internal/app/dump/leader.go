@@ -66,10 +66,11 @@ func (l leaderClient) Note(ctx context.Context, e wire.Event) error {
 	return wrapRefusal(l.client.NoteCopies(ctx, l.product, e))
 }
 
-// wrapRefusal turns the leader's answers "refused" and "bad request" into an error that wraps backup.ErrRefused, which stops the backups.
-// It returns other errors unchanged, so that an expired certificate or an unknown product does not stop the backups.
+// wrapRefusal turns the leader's answers "refused", "bad request" and "revoked" into an error that wraps backup.ErrRefused, which stops
+// the backups: those of a replaced host would be the newest in the store, and stale. It returns other errors unchanged, so that an
+// expired certificate or an unknown product does not stop the backups.
 func wrapRefusal(err error) error {
-	if answer, ok := errors.AsType[*api.Error](err); ok && (answer.Code == api.Refused || answer.Code == api.BadRequest) {
+	if answer, ok := errors.AsType[*api.Error](err); ok && (answer.Code == api.Refused || answer.Code == api.BadRequest || answer.Revoked) {
 		return fmt.Errorf("%w: %s", backup.ErrRefused, strings.TrimSpace(answer.Message))
 	}
 	return err
