@@ -69,6 +69,8 @@ func leaveEverywhere(t *trial) {
 	t.refused(t.db(2), "failoverd leave --yes --master", "the watchers have db1 as the master")
 	assert.Equal(t, before, t.hostState(t.db(4)))
 	t.assertPromotions()
+	t.sql(t.db(3), "SET GLOBAL super_read_only = OFF; SET sql_log_bin = 0; CREATE EVENT shop.tick ON SCHEDULE EVERY 1 HOUR DO DO 0; "+
+		"SET GLOBAL super_read_only = ON; SET PERSIST event_scheduler = ON")
 
 	assert.Contains(t, t.leave(t.db(2), ""), "Failover ends for all of shop")
 	assert.Equal(t, topology.Observe, t.product().Mode)
@@ -87,6 +89,7 @@ func leaveEverywhere(t *trial) {
 	}
 	t.rebootAndAwait(t.site.Hosts...)
 	t.assertPlainMySQL()
+	assert.Equal(t, "OFF", t.sql(t.db(3), "SELECT @@event_scheduler"), "a replica's enabled events would write")
 	t.each(t.site.Hosts, "apt-get install -y --reinstall mysql-server; test -z \"$(dpkg --audit)\"; systemctl is-active mysql")
 	t.assertPlainMySQL()
 	t.judgeWithoutWatchers()

@@ -183,6 +183,9 @@ func (s *leavingServer) planReplica(p *Plan) {
 	} else if s.facts.HasAccount(s.users[0]) {
 		p.note("It goes on replicating from %s. failoverd's accounts go when the master leaves.", s.facts.Source)
 	}
+	if s.facts.HasEvents {
+		p.note("Its scheduled events are enabled, so it starts with event_scheduler = OFF. Remove that setting if you promote it.")
+	}
 	p.add("let MySQL start with read_only, and without super_read_only, in "+s.optionFile, func(ctx context.Context) error {
 		// The accounts are there until the master leaves. No watcher may be left to make this server an acker again after a restart.
 		awaited := s.facts.Source != "" && s.facts.HasAccount(s.users[0]) && s.facts.Acknowledges()
@@ -211,7 +214,7 @@ func (s *leavingServer) startAlone(ctx context.Context, settings local.Settings)
 	if err := s.checkOptions(ctx, settings); err != nil {
 		return err
 	}
-	return s.mysql.ForgetPersisted(ctx)
+	return s.mysql.ForgetPersisted(ctx, settings)
 }
 
 // droppedUsers returns failoverd's accounts but that for replication, the control account first.

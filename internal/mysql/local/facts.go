@@ -25,6 +25,8 @@ type Facts struct {
 	// Source is the host:port that it replicates from, empty for none. HasReplicas says that a replica is connected.
 	Source      string
 	HasReplicas bool
+	// HasEvents says that a scheduled event is enabled, as at a clone or a former master.
+	HasEvents bool
 }
 
 // DumpUser is the account of the dump service. It reads the binary log as a replica does, and is none.
@@ -51,6 +53,7 @@ var factsSQL = []string{
 	"SELECT 'source', CONCAT(HOST, ':', PORT) FROM performance_schema.replication_connection_configuration WHERE HOST <> '' " +
 		"ORDER BY CHANNEL_NAME LIMIT 1",
 	"SELECT 'replica', ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' AND USER <> '" + DumpUser + "' LIMIT 1",
+	"SELECT 'event', STATUS FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' LIMIT 1",
 }
 
 // Facts reads the server's facts.
@@ -74,6 +77,8 @@ func (s Server) Facts(ctx context.Context) (Facts, error) {
 			f.Source = row[1]
 		case row[0] == "replica":
 			f.HasReplicas = true
+		case row[0] == "event":
+			f.HasEvents = true
 		}
 	}
 	return f, nil

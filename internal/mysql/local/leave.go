@@ -110,9 +110,9 @@ func (s Server) DropAccounts(ctx context.Context, users []string) error {
 }
 
 // ForgetPersisted lets the option files decide whether the server starts read-only and with semi-sync.
-func (s Server) ForgetPersisted(ctx context.Context) error {
+func (s Server) ForgetPersisted(ctx context.Context, settings Settings) error {
 	var statements []string
-	for _, name := range slices.Concat(closing, replicaAcks, masterWaits) {
+	for _, name := range slices.Concat(settings.replaced(), masterWaits) {
 		statements = append(statements, "RESET PERSIST IF EXISTS "+name)
 	}
 	return s.exec(ctx, statements...)
@@ -122,13 +122,26 @@ func (s Server) ForgetPersisted(ctx context.Context) error {
 func MasterAlone() Settings { return Settings{{"read_only", "OFF"}, {"super_read_only", "OFF"}} }
 
 // ReplicaAlone are the settings with which a replica starts without failoverd. They lack super_read_only, on which the scripts of
-// Debian's package hang. With acks the replica goes on acknowledging, if it does so now.
+// Debian's package hang. read_only alone does not stop the events of an administrator, so the scheduler is off. With acks the replica
+// goes on acknowledging, if it does so now.
 func (f Facts) ReplicaAlone(acks bool) Settings {
 	settings := Settings{{"read_only", "ON"}}
+	if f.HasEvents {
+		settings = append(settings, Setting{"event_scheduler", "OFF"})
+	}
 	if acks && f.Acknowledges() {
 		settings = append(settings, Setting{"loose_" + f.isOn(replicaAcks), "ON"})
 	}
 	return settings
+}
+
+// replaced returns the variables whose former values go when these settings come.
+func (all Settings) replaced() []string {
+	names := slices.Concat(closing, replicaAcks)
+	for _, s := range all {
+		names = append(names, s.variable())
+	}
+	return names
 }
 
 // Replace returns an option file without its comments, in which the settings have replaced those about read-only and
@@ -138,7 +151,7 @@ func (all Settings) Replace(options string) string {
 	for line := range strings.Lines(options) {
 		name, _, _ := strings.Cut(line, "=")
 		variable := Setting{Name: strings.TrimSpace(name)}.variable()
-		if !strings.HasPrefix(line, "#") && !slices.Contains(closing, variable) && !slices.Contains(replicaAcks, variable) {
+		if !strings.HasPrefix(line, "#") && !slices.Contains(all.replaced(), variable) {
 			kept.WriteString(strings.TrimSuffix(line, "\n") + "\n")
 		}
 	}

@@ -42,7 +42,7 @@ func TestAMasterThatLeavesKeepsOnlyTheAccountForReplication(t *testing.T) {
 		require.NoError(t, s.StopWaiting(ctx))
 		require.NoError(t, s.ProveAcknowledged(ctx))
 		require.NoError(t, s.DropAccounts(ctx, []string{accounts.Control.User, accounts.Probe.User}))
-		require.NoError(t, s.ForgetPersisted(ctx))
+		require.NoError(t, s.ForgetPersisted(ctx, MasterAlone()))
 	}
 	f := factsOf(t, s)
 	assert.Empty(t, f.Persisted)
