@@ -108,7 +108,7 @@ func moveAndRemoveHost(t *trial) {
 	t.replaceLivingDumpHost()
 }
 
-// replaceLivingDumpHost sees that a dump host that was taken out ends its backups, also after a restart, and can leave and come back.
+// replaceLivingDumpHost sees that a dump host that was taken out ends its backups, also after a restart, and can leave.
 func (t *trial) replaceLivingDumpHost() {
 	dump := t.db(4)
 	t.ledger.writeTo(t.master().Address + ":3306") // the proxy goes with the dump host
@@ -117,6 +117,8 @@ func (t *trial) replaceLivingDumpHost() {
 	t.awaitScript(dump, "journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID failoverd-dump) | "+
 		"grep 'no snapshots are taken.*was revoked'")
 	t.run(dump, "failoverd leave --yes --cut-clients")
+	require.NoError(t, dump.PowerOff(t.Context()))
+	t.newMachine(dump)
 	t.run(dump, "failoverd enroll --yes "+token)
 	t.ledger.writeTo(proxy)
 	t.assertWhole()

@@ -35,6 +35,8 @@ func threeHosts(t *trial) {
 	t.ledger = startLedger(t.site, proxy)
 	t.awaitWrites()
 	t.mark()
+	t.run(t.db(3), `systemctl daemon-reload; systemctl stop failoverd-dump; umount --lazy /srv/failoverd
+		systemctl start failoverd-dump; mountpoint /srv/failoverd`)
 	t.assertCommandsNeedNoFlags(t.chain...)
 
 	require.NoError(t, t.db(1).PowerOff(t.Context()))

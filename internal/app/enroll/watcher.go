@@ -112,7 +112,11 @@ func (p *Plan) storeDirectory(u unit, store string) []file {
 			return os.Chown(dir, owner, group)
 		})
 	}
-	return []file{u.mayWrite(dir)}
+	dropIn := u.mayWrite(dir)
+	if u == dumpUnit { // it must not write into the bare mount point. A watcher must start without the store.
+		dropIn.content += "[Unit]\nRequiresMountsFor=" + unitWord(dir) + "\n"
+	}
+	return []file{dropIn}
 }
 
 // quote returns a text as a YAML string.
