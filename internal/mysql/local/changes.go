@@ -132,9 +132,15 @@ func grants(f Facts, accounts conn.Accounts, more []string) []string {
 }
 
 // CreateAccounts creates the accounts at a master, from which they replicate. more are further statements, with the given secrets in them.
-// An account that exists keeps its password.
+// An account that exists keeps its password. The one for replication that "failoverd leave" has kept gets the new password as well,
+// for the replicas still use the former.
 func (s Server) CreateAccounts(ctx context.Context, f Facts, accounts conn.Accounts, more []string, secrets ...string) error {
-	_, err := s.run(ctx, grants(f, accounts, more), append(passwords(accounts), secrets...)...)
+	statements := grants(f, accounts, more)
+	if kept := accounts.Replication; f.HasAccount(kept.User) && !f.HasAccount(accounts.Control.User) {
+		statements = slices.Insert(statements, 0,
+			"ALTER USER "+conn.Grantee(kept)+" IDENTIFIED BY "+sqltext.String(kept.Password)+" RETAIN CURRENT PASSWORD")
+	}
+	_, err := s.run(ctx, statements, append(passwords(accounts), secrets...)...)
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/deploy"
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
@@ -31,7 +32,7 @@ func TestLoginsInitFileKeepsPasswordsAndElseTheSocket(t *testing.T) {
 }
 
 func TestAMasterThatLeavesKeepsOnlyTheAccountForReplication(t *testing.T) {
-	_, s := unprepared(t)
+	server, s := unprepared(t)
 	ctx, accounts := t.Context(), mysqltest.Accounts
 	require.NoError(t, s.Apply(ctx, factsOf(t, s), Changes{Plugins: ParseSettings(deploy.MyCnf).Changes(factsOf(t, s)).Plugins}))
 	require.NoError(t, s.CreateAccounts(ctx, factsOf(t, s), accounts, mysql.CreateHeartbeatSQL))
@@ -50,4 +51,12 @@ func TestAMasterThatLeavesKeepsOnlyTheAccountForReplication(t *testing.T) {
 	files, err := s.FilesInUse(ctx)
 	require.NoError(t, err)
 	assert.Contains(t, files, f.Variables["datadir"])
+
+	anew := accounts
+	anew.Replication.Password = "of-the-next-installation"
+	require.NoError(t, s.CreateAccounts(ctx, f, anew, nil))
+	for _, account := range []conn.Account{accounts.Replication, anew.Replication} {
+		_, err := conn.MissingGrants(ctx, conn.Login{Addr: server.Addr(), Account: account}, nil)
+		assert.NoError(t, err, "links with either password log in")
+	}
 }
