@@ -109,7 +109,7 @@ func (s Server) DropAccounts(ctx context.Context, users []string) error {
 	return drop("DROP DATABASE IF EXISTS failoverd")
 }
 
-// ForgetPersisted lets the option files decide whether the server starts read-only and with semi-sync.
+// ForgetPersisted lets the option files decide on the given settings, on read-only and on semi-sync.
 func (s Server) ForgetPersisted(ctx context.Context, settings Settings) error {
 	var statements []string
 	for _, name := range slices.Concat(settings.replaced(), masterWaits) {
@@ -144,8 +144,8 @@ func (all Settings) replaced() []string {
 	return names
 }
 
-// Replace returns an option file without its comments, in which the settings have replaced those about read-only and
-// acknowledgements.
+// Replace returns an option file without its comments, in which the settings have replaced their former values and those about
+// read-only and acknowledgements.
 func (all Settings) Replace(options string) string {
 	var kept strings.Builder
 	for line := range strings.Lines(options) {
