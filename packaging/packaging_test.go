@@ -114,7 +114,7 @@ func holds(t *testing.T, files []string, more ...string) {
 	t.Helper()
 	want := append(more, "/usr/bin/failoverd", "/usr/lib/sysusers.d/failoverd.conf", "/etc/failoverd/secrets",
 		"/usr/share/doc/failoverd/copyright", "/usr/share/doc/failoverd/docs/busy-master.md", "/usr/share/doc/failoverd/GUARANTEES.md",
-		"/usr/share/man/man1/failoverd.1.gz", "/usr/share/bash-completion/completions/failoverd",
+		"/usr/share/doc/failoverd/CHANGELOG.md", "/usr/share/man/man1/failoverd.1.gz", "/usr/share/bash-completion/completions/failoverd",
 		"/usr/share/fish/vendor_completions.d/failoverd.fish")
 	for path := range strings.Lines(output(t, nil, "git", "ls-files", "../deploy")) {
 		path = strings.TrimSpace(path)

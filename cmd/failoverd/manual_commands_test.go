@@ -28,16 +28,13 @@ var (
 	runsAlone = regexp.MustCompile(`^failoverd (tls|key|version|man) [^|<]*$|^(cat|mv)( >?[\w.][\w./-]*)+$|^failoverd grants( >\S+)?$`)
 )
 
-// linesOfTheManual are in the order in which a reader meets them. docs/commands.md is compared as a whole.
+// linesOfTheManual are in the order in which a reader meets them.
 func linesOfTheManual(t *testing.T) []manualLine {
 	t.Helper()
 	pages, err := filepath.Glob("../../docs/*.md")
 	require.NoError(t, err)
 	var lines []manualLine
 	for _, page := range append([]string{"../../README.md", "../../docs/manual-setup.md"}, pages...) {
-		if filepath.Base(page) == "commands.md" {
-			continue
-		}
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
 		block := false
@@ -91,7 +88,9 @@ func accepted(line manualLine) error {
 	if shortened {
 		args = args[:len(args)-1]
 	}
-	cmd, rest, err := newRootCommand(&cli{}).Find(args)
+	root := newRootCommand(&cli{})
+	root.InitDefaultCompletionCmd()
+	cmd, rest, err := root.Find(args)
 	if err != nil {
 		return err
 	}
@@ -103,7 +102,7 @@ func accepted(line manualLine) error {
 	if cmd.HasSubCommands() {
 		return cobra.NoArgs(cmd, given)
 	}
-	if shortened || !line.block && len(given) == 0 { // a sentence may name a command without its arguments
+	if shortened || cmd.Flags().Changed("help") || !line.block && len(given) == 0 { // a sentence may name a command without its arguments
 		return nil
 	}
 	if err := cmd.ValidateArgs(given); err != nil {

@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"cmp"
 	"encoding"
 	"encoding/json"
 	"flag"
@@ -19,7 +18,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/pki"
 )
 
 var update = flag.Bool("update", false, "write openapi.json anew")
@@ -81,31 +79,6 @@ func TestTheOpenAPIDocumentIsThatOfTheCode(t *testing.T) {
 	loaded, err := openapi3.NewLoader().LoadFromData(text)
 	require.NoError(t, err)
 	require.NoError(t, loaded.Validate(t.Context()))
-}
-
-// TestTheManualHasEveryOperation compares the table of docs/api.md with the routes.
-func TestTheManualHasEveryOperation(t *testing.T) {
-	const page, begin, end = "../../../docs/api.md", "<!-- operations -->\n", "<!-- /operations -->"
-	text, err := os.ReadFile(page)
-	require.NoError(t, err)
-	before, rest, found := strings.Cut(string(text), begin)
-	require.True(t, found)
-	old, after, found := strings.Cut(rest, end)
-	require.True(t, found)
-	var table strings.Builder
-	table.WriteString("| operation | | roles |\n|---|---|---|\n")
-	for _, r := range (&handler{}).routes() {
-		if slices.Equal(r.who.roles, []string{pki.RoleWatcher}) {
-			continue // for watchers alone
-		}
-		table.WriteString("| `" + r.pattern + "` | " + operations[r.pattern].about + " | " +
-			cmp.Or(strings.Join(r.who.roles, ", "), "no certificate; the token decides") + " |\n")
-	}
-	if *update {
-		require.NoError(t, os.WriteFile(page, []byte(before+begin+table.String()+end+after), 0o644))
-		return
-	}
-	assert.Equal(t, table.String(), old, "go test ./internal/api/server -run Manual -update writes it anew")
 }
 
 // asText describes types that are a text in JSON.

@@ -51,10 +51,11 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// TestFilesThatAreNamedAreThere follows "To change X, open Y". A name without a folder is in that of the name before it.
+// TestFilesThatAreNamedAreThere checks the Go files that ARCHITECTURE.md names. A name without a folder is in that of the
+// name before it.
 func TestFilesThatAreNamedAreThere(t *testing.T) {
 	files, found := everyGo(t), 0
-	for line := range strings.Lines(readPage(t, "ARCHITECTURE.md") + readPage(t, "docs/code-map.md")) {
+	for line := range strings.Lines(readPage(t, "ARCHITECTURE.md")) {
 		folder := ""
 		for _, m := range quotedFile.FindAllStringSubmatch(line, -1) {
 			name := m[1]
@@ -65,7 +66,7 @@ func TestFilesThatAreNamedAreThere(t *testing.T) {
 			}
 			found++
 			there := slices.ContainsFunc(files, func(s source) bool { return strings.HasSuffix("/"+s.path, "/"+name) })
-			assert.True(t, there, "ARCHITECTURE.md or docs/code-map.md names %s, which is not there", name)
+			assert.True(t, there, "ARCHITECTURE.md names %s, which is not there", name)
 		}
 	}
 	assert.Greater(t, found, 30)

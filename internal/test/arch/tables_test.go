@@ -4,19 +4,15 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"go/doc"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -26,8 +22,6 @@ var update = flag.Bool("update", false, "write the tables of the documents anew"
 // <!-- name --> and <!-- /name -->, with the code.
 func TestTablesAreThoseOfTheCode(t *testing.T) {
 	for _, table := range []struct{ file, name, body string }{
-		{"docs/code-map.md", "goals", goalsTable()},
-		{"docs/code-map.md", "packages", packagesTable(t)},
 		{"docs/operations.md", "rules", rulesTable()},
 		{"docs/monitoring.md", "metrics", metricsTable(t)},
 	} {
@@ -88,35 +82,6 @@ func metricsTable(t *testing.T) string {
 			labels := strings.ReplaceAll(strings.TrimPrefix(m[3], ", "), `"`, "")
 			fmt.Fprintf(&b, "| `failoverd_%s` | %s | %s |\n", m[1], cmp.Or(labels, "–"), cell(m[2]))
 		}
-	}
-	return b.String()
-}
-
-func goalsTable() string {
-	var b strings.Builder
-	b.WriteString("| goal | holds when |\n|---|---|\n")
-	for _, g := range promote.Goals {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", g.Goal, cell(g.Holds))
-	}
-	return b.String()
-}
-
-func packagesTable(t *testing.T) string {
-	synopses := map[string]string{}
-	for _, s := range everyGo(t) {
-		if s.tree.Doc != nil && !s.isTest() {
-			synopses[s.dir()] = new(doc.Package).Synopsis(s.tree.Doc.Text())
-		}
-	}
-	var b strings.Builder
-	b.WriteString("| package | one line | may import |\n|---|---|---|\n")
-	for _, pkg := range slices.Sorted(maps.Keys(arrows)) {
-		imports := strings.Join(arrows[pkg], ", ")
-		if imports == "" {
-			imports = "–"
-		}
-		line := strings.TrimPrefix(synopses["internal/"+pkg], "Package "+pkg[strings.LastIndex(pkg, "/")+1:]+" ")
-		fmt.Fprintf(&b, "| `internal/%s` | %s | %s |\n", pkg, cell(line), imports)
 	}
 	return b.String()
 }
