@@ -170,7 +170,7 @@ func (c *cli) printSteps(plan promote.Plan) {
 		case step.Lenient:
 			mark, lenient = cell{"*", console.Dim}, true
 		}
-		t.row(cell{fmt.Sprintf("%2d", i+1), console.Dim}, mark, plain(step.String()), cell{console.Meaning(step), console.Dim})
+		t.row(cell{fmt.Sprintf("%2d", i+1), console.Dim}, mark, plain(console.PlainStep(step.String())))
 	}
 	c.printTable(t)
 	if plan.Kind.Promotes() {
@@ -180,6 +180,6 @@ func (c *cli) printSteps(plan promote.Plan) {
 		c.say("  * ", "tried once; if it fails, a later repair does it")
 	}
 	for _, step := range plan.Undo {
-		c.say("  if given up before that: ", step.String())
+		c.say("  if given up before that: ", console.PlainStep(step.String()))
 	}
 }

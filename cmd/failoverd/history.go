@@ -95,17 +95,20 @@ func (c *cli) printEntry(e journal.Entry) {
 		c.println("    " + c.paint(console.Bad, "loss that "+e.Actor+" accepted:"))
 		c.sayLost("    ", e.From, e.Loss)
 	}
-	t := table{indent: "    "}
 	for _, note := range e.Timeline() {
-		t.row(noteCells(note)...)
+		c.printNote("    ", note)
 	}
-	c.printTable(t)
 }
 
-func noteCells(n promote.Note) []cell {
-	mark := cell{"✓", console.Good}
+// printNote prints a step that is over: how long it took, what it did, and what came of it.
+func (c *cli) printNote(indent string, n promote.Note) {
+	mark, text := c.paint(console.Good, "✓"), console.PlainStep(n.Step)
 	if n.Failed {
-		mark = cell{"–", console.Warn} // left to the repair rules
+		mark, n.Text = c.paint(console.Warn, "–"), console.Cause(n.Text) // left to the repair rules
 	}
-	return []cell{mark, plain(n.Step), plain(console.Took(n.Ms)), {n.Text, console.Dim}}
+	if n.Text != "" {
+		text += " (" + n.Text + ")"
+	}
+	took := fmt.Sprintf(" %7s  ", console.Took(n.Ms))
+	c.wrap(indent+mark+took, indent+strings.Repeat(" ", len(took)+3), text)
 }

@@ -59,7 +59,7 @@ func (c *cli) beforeAuto(ctx context.Context, client *api.Client, product string
 	if e.Plan == nil {
 		toErr.say(product+": ", "in mode auto nothing is to be done at the moment")
 	} else {
-		toErr.sayf(product+": ", "in mode auto this is done at once (%s):", e.Plan.Kind)
+		toErr.sayf(product+": ", "in mode auto this is done at once (%s):", e.Plan.Name())
 		toErr.printSteps(*e.Plan)
 	}
 	toErr.printFitness(e.Fitness)

@@ -157,8 +157,11 @@ func (t *table) widths() []int {
 
 // say writes a sentence, wrapped to the page, with later lines indented like the first's words.
 func (c *cli) say(indent, sentence string) {
-	hang := strings.Repeat(" ", len(indent)-len(strings.TrimLeft(indent, " "))+2)
-	line := indent
+	c.wrap(indent, strings.Repeat(" ", len(indent)-len(strings.TrimLeft(indent, " "))+2), sentence)
+}
+
+// wrap writes a sentence after the start of a line. Further lines begin with hang.
+func (c *cli) wrap(line, hang, sentence string) {
 	for _, word := range strings.Fields(sentence) {
 		if utf8.RuneCountInString(line)+utf8.RuneCountInString(word) > pageWidth-1 && strings.TrimSpace(line) != "" {
 			c.println(strings.TrimRight(line, " "))

@@ -3,9 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -199,7 +197,7 @@ func (c *cli) printReply(reply api.PlanReply) {
 	if reply.Overrides != nil {
 		c.say("  gives up ", console.Progress(*reply.Overrides))
 		if reply.Waiting != "" {
-			c.say("    waiting: ", reply.Waiting)
+			c.say("    ", console.Waiting(reply.Waiting, false))
 		}
 	}
 	for _, note := range reply.Notes {
@@ -214,7 +212,7 @@ func (c *cli) printReply(reply api.PlanReply) {
 }
 
 func (c *cli) printPlan(plan promote.Plan) {
-	title := fmt.Sprintf("%s of %s", plan.Kind, plan.Product)
+	title := fmt.Sprintf("%s of %s", plan.Name(), plan.Product)
 	switch {
 	case plan.From != "":
 		title += fmt.Sprintf(": %s → %s, epoch %d → %d", plan.From, plan.Target, plan.Epoch-1, plan.Epoch)
@@ -304,24 +302,13 @@ type progress struct {
 
 func (c *cli) printProgress(seen *progress, state api.PlanState) {
 	var notes []promote.Note
-	width := 0
 	if state.Open != nil {
 		notes = state.Open.Notes
-		for _, step := range state.Open.Plan.Steps {
-			width = max(width, utf8.RuneCountInString(step.String()))
-		}
 	} else {
 		notes = state.Outcome.Phases
-		for _, note := range notes {
-			width = max(width, utf8.RuneCountInString(note.Step))
-		}
 	}
 	for ; seen.notes < len(notes); seen.notes++ {
-		note := notes[seen.notes]
-		note.Step += strings.Repeat(" ", max(0, width-utf8.RuneCountInString(note.Step)))
-		t := table{indent: "  "}
-		t.row(noteCells(note)...)
-		c.printTable(t)
+		c.printNote("  ", notes[seen.notes])
 	}
 	if state.Waiting != seen.waiting {
 		seen.waiting = state.Waiting
@@ -343,7 +330,7 @@ func (c *cli) finished(state api.PlanState, output format) error {
 			e.Plan, e.Product).withHint("\"failoverd status %s\" shows it, and names the command if one is needed", e.Product)
 	}
 	if !state.Succeeded() {
-		return exitf(exitRefused, "plan %d (%s of %s) was %s", e.Plan, e.What, e.Product, e.Outcome).
+		return exitf(exitRefused, "plan %d (%s of %s) was %s", e.Plan, e.Purpose.Name(promote.Kind(e.What)), e.Product, e.Outcome).
 			withHint("\"failoverd explain %s\" shows how the chain is now", e.Product)
 	}
 	if output == asTable {

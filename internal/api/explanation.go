@@ -77,7 +77,7 @@ func (p Product) RoundTripBlockers() []string {
 	var out []string
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if p.Open != nil {
-		say("plan %d (%s) is open: wait for its end", p.Open.Plan.ID, p.Open.Plan.Kind)
+		say("plan %d (%s) is open: wait for its end", p.Open.Plan.ID, p.Open.Plan.Name())
 	}
 	if p.Verdict.Action != topology.None {
 		say("the chain is not healthy: %s: %s", p.Verdict.Rule, p.Verdict.Why)

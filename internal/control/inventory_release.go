@@ -212,7 +212,7 @@ func (s *Service) awaitIdle(ctx context.Context, products ...string) (*journal.S
 		case <-changed:
 		case <-ctx.Done():
 			plan := state.Products[products[busy]].Open.Plan
-			return nil, fmt.Errorf("plan %d (%s) of %s is still open", plan.ID, plan.Kind, plan.Product)
+			return nil, fmt.Errorf("plan %d (%s) of %s is still open", plan.ID, plan.Name(), plan.Product)
 		}
 	}
 }

@@ -193,5 +193,5 @@ func planText(plan promote.Plan) string {
 	if plan.From != "" {
 		return fmt.Sprintf("%s %s → %s", plan.Kind, plan.From, plan.Target)
 	}
-	return string(plan.Kind)
+	return plan.Name()
 }

@@ -53,7 +53,7 @@ func TestASwitchoverIsOrderedAndFollowed(t *testing.T) {
 	text := words(page)
 	assert.Contains(t, text, "db2 candidate b possible")
 	assert.Contains(t, text, "db3 slave c not possible")
-	assert.Contains(t, text, "db1 is read-only, and the next master has everything")
+	assert.Contains(t, text, "db1 becomes read-only, and db2 executes the rest")
 	status, _, to := w.post("/products/shop/switchover", filled(page, "server", "db2", "reason", "new <kernel>", "name", "shop"))
 	require.Equal(t, http.StatusSeeOther, status)
 	assert.Equal(t, "/plans/1", to)

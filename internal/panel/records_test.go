@@ -58,7 +58,7 @@ func TestARecoveryIsFollowedAndKept(t *testing.T) {
 	assert.Contains(t, report, "# shop: failover db1 → db2")
 	assert.Regexp(t, `^# .*\n\n- \*\*What happened:\*\* .* UTC \(.* ago\), plan \d+: Master db1 failed, and db2 took over.*\n`+
 		`- \*\*Writes work:\*\* .*\n- \*\*Anything lost:\*\* .*\n- \*\*What to do:\*\* `, report)
-	assert.Contains(t, report, "| db2 gets what other replicas received |")
+	assert.Contains(t, report, "| db2 gets what it lacks from db3, db4 |")
 	assert.Contains(t, report, "| w1 | refused |")
 
 	w.person.Products = []string{"blog"}

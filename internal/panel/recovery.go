@@ -3,7 +3,6 @@ package panel
 import (
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -35,8 +34,8 @@ type recoveryStep struct {
 	promote.Note
 	// After is when it ended, in milliseconds since the plan began.
 	After int64
-	// Server is the one that the step is about, empty when it is about none; Meaning is what the step did for it.
-	Server, Meaning string
+	// Meaning is what the step did.
+	Meaning string
 }
 
 // laterWithin is for how long after a recovery the history belongs to it.
@@ -128,7 +127,7 @@ func recoveryOf(e journal.Entry, later []journal.Entry) recovery {
 	after := int64(0)
 	for _, note := range e.Timeline() {
 		after += note.Ms
-		out.Steps = append(out.Steps, recoveryStep{Note: note, After: after, Server: serverIn(note.Step), Meaning: console.MeaningOf(note.Step)})
+		out.Steps = append(out.Steps, recoveryStep{Note: note, After: after, Meaning: console.PlainStep(note.Step)})
 	}
 	for _, next := range later {
 		if next.Product == e.Product && next.At.Sub(e.At) < laterWithin {
@@ -136,13 +135,4 @@ func recoveryOf(e journal.Entry, later []journal.Entry) recovery {
 		}
 	}
 	return out
-}
-
-// serverIn is the server that the line of a step names first.
-func serverIn(step string) string {
-	words := strings.Fields(step)
-	if len(words) < 2 || strings.HasPrefix(words[1], "{") {
-		return ""
-	}
-	return strings.TrimSuffix(words[1], ",")
 }

@@ -21,8 +21,8 @@ type planView struct {
 type step struct {
 	// State is done, skipped, now or later.
 	State string
-	// Server is whom it is about, Meaning what it does for that one, and Name what logs call it.
-	Server, Meaning, Name string
+	// Meaning is what it does, and Name what logs call it.
+	Meaning, Name string
 	// Took is how long it took in milliseconds, -1 unless it is over. Note is what came of it.
 	Took int64
 	Note string
@@ -47,7 +47,7 @@ func stepsOf(p promote.Progress) []step {
 	var out []step
 	done := p.Notes // of all steps that are over, those that are taken back later included
 	for i, s := range p.Steps() {
-		one := step{State: "later", Server: s.Server, Meaning: console.Meaning(s), Name: s.String(), Took: -1, Final: !p.Undoing &&
+		one := step{State: "later", Meaning: console.PlainStep(s.String()), Name: s.String(), Took: -1, Final: !p.Undoing &&
 			p.Plan.Kind.Promotes() && i == p.Plan.Commit}
 		if at := i + len(done) - p.Next; i < p.Next && at >= 0 && at < len(done) {
 			one.State, one.Took, one.Note = "done", done[at].Ms, done[at].Text

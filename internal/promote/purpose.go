@@ -1,5 +1,7 @@
 package promote
 
+import "cmp"
+
 // Purpose tells plans apart that share a Kind. It is for people, and decides nothing. Most plans have none, and neither have those of
 // earlier releases. The values are a wire format: append, never rename.
 type Purpose string
@@ -30,8 +32,21 @@ func (p Purpose) Name(kind Kind) string {
 	case RecordsMove:
 		return "switchover by hand"
 	}
-	return string(kind)
+	return cmp.Or(plainKinds[kind], string(kind))
 }
+
+// plainKinds has words for the kinds whose names a DBA would not understand.
+var plainKinds = map[Kind]string{
+	Mend:     "repair",
+	Protect:  "repair of protection",
+	Reform:   "change of ackers",
+	Raise:    "change of candidate",
+	Maintain: "maintenance",
+	Release:  "removal",
+}
+
+// Name is what people read for the plan's kind and purpose.
+func (p Plan) Name() string { return p.Purpose.Name(p.Kind) }
 
 // SavedTransactions says where a step put the transactions that only one server had.
 type SavedTransactions struct {

@@ -21,12 +21,12 @@ func TestTheScreenTellsHowARebuildGoes(t *testing.T) {
 		return paintScreen(f.lines(120, 40), 120, false)
 	}
 	text := shown("cloned db4 with db3: db4 clones from db3, FILE COPY 60%: under way")
-	assert.Contains(t, text, "plan 9, rebuild: step 2 of 2, cloned db4 with db3, db4 clones from db3, FILE COPY 60%")
+	assert.Contains(t, text, "db4 clones from db3, FILE COPY 60%; plan 9, rebuild: step 2 of 2, the data of db4 is replaced by a clone of db3")
 	assert.NotContains(t, text, "under way")
 	text = shown("cloned db4 with db3: db4 may be restarting with its new data: under way (look: unreachable)")
 	assert.Contains(t, text, "db4 may be restarting with its new data")
 	assert.NotContains(t, text, "unreachable")
-	assert.Contains(t, shown("following db4 ← db1: unreachable"), "waiting: following db4 ← db1: unreachable")
+	assert.Contains(t, shown("following db4 ← db1: unreachable"), "waiting: db4: unreachable")
 
 	_, line := entryText(journal.Entry{What: string(promote.Rebuild), To: "db4", Plan: 9, Ms: 7000, Result: journal.ResultDone,
 		Phases: []promote.Note{{Step: "saved db4", Text: "1 errant transactions are in errant/shop/db4/0123"}}})

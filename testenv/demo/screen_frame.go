@@ -173,15 +173,10 @@ func (f frame) judgement(width int) []line {
 	plan := line{{console.Plain, " "}}
 	switch {
 	case f.product.Open != nil:
-		open := console.Progress(*f.product.Open)
-		plan.add("1;33", open)
-		if f.product.Waiting != "" {
-			waiting := f.product.Waiting
-			if step, reason, ok := strings.Cut(waiting, ": "); ok && strings.HasSuffix(open, ", "+step) {
-				waiting = reason // the step is named already
-			}
-			plan.add(console.Warn, ", "+console.Waiting(waiting, f.product.Underway))
+		if f.product.Waiting != "" { // first, for a narrow screen cuts the line
+			plan.add(console.Warn, console.Waiting(f.product.Waiting, f.product.Underway)+"; ")
 		}
+		plan.add("1;33", console.Progress(*f.product.Open))
 	case f.product.Waiting != "":
 		plan.add(console.Warn, console.Waiting(f.product.Waiting, f.product.Underway))
 	case f.product.Would != "":

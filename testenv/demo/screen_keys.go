@@ -124,7 +124,7 @@ func (s *screen) thaw(server *testenv.Server) string {
 
 func (s *screen) switchover(ctx context.Context, f frame) {
 	if f.product.Open != nil {
-		s.note(console.Warn, console.Progress(*f.product.Open)+" is open; wait until it has ended")
+		s.note(console.Warn, "wait until this has ended: "+console.Progress(*f.product.Open))
 		return
 	}
 	s.did("switchover requested")

@@ -275,7 +275,7 @@ func TestKeysThatMakeNoSenseSayWhy(t *testing.T) {
 		{"switchover in a plan", 's', func(s *screen) {
 			s.known.product.Open = &promote.Progress{Plan: promote.Plan{ID: 9, Kind: promote.Mend,
 				Steps: []promote.Step{{Goal: promote.Following, Server: "db2"}}}}
-		}, "plan 9, mend: step 1 of 1, following db2 is open; wait until it has ended"},
+		}, "wait until this has ended: plan 9, repair: step 1 of 1, db2 replicates from its source"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := newScreen(&stage.Stage{Product: "shop", Chain: &testenv.Chain{Servers: []*testenv.Server{{Name: "db1"}}}})
@@ -329,7 +329,7 @@ func TestJournalEntriesInOneLine(t *testing.T) {
 	}{
 		{journal.Entry{What: "failover", Result: journal.ResultDone, Plan: 3, From: "db1", To: "db2", Epoch: 2, Ms: 349, Why: "db1 is dead",
 			Phases: []promote.Note{{Step: "revoked db2"}, {Step: "following db4 ← db2", Failed: true}}},
-			console.Bold, "failover db1 → db2: epoch 2 in 349 ms (left for later: following db4 ← db2), because db1 is dead"},
+			console.Bold, "failover db1 → db2: epoch 2 in 349 ms (left for later: db4 replicates from db2), because db1 is dead"},
 		{journal.Entry{What: "rejoin", Result: journal.ResultGivenUp, Outcome: "given up: db1 is gone", Plan: 4, Ms: 12}, console.Bad,
 			"rejoin in 12 ms, given up: db1 is gone"},
 		{journal.Entry{What: "quarantine", Result: journal.ResultDone, Plan: 5, Ms: 8, Why: "db1 holds more"}, console.Bad,

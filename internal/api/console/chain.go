@@ -30,7 +30,7 @@ func VerdictStyle(v topology.Verdict) Style {
 
 // Progress says how far an open plan is.
 func Progress(open promote.Progress) string {
-	text := fmt.Sprintf("plan %d, %s", open.Plan.ID, open.Plan.Purpose.Name(open.Plan.Kind))
+	text := fmt.Sprintf("plan %d, %s", open.Plan.ID, open.Plan.Name())
 	if open.Plan.From != "" {
 		text += fmt.Sprintf(" %s → %s", open.Plan.From, open.Plan.Target)
 	}
@@ -39,7 +39,7 @@ func Progress(open promote.Progress) string {
 	}
 	steps := open.Steps()
 	if open.Next < len(steps) {
-		text += fmt.Sprintf(": step %d of %d, %s", open.Next+1, len(steps), steps[open.Next])
+		text += fmt.Sprintf(": step %d of %d, %s", open.Next+1, len(steps), PlainStep(steps[open.Next].String()))
 	}
 	return text
 }
@@ -50,9 +50,9 @@ func Waiting(waiting string, underway bool) string {
 	// What follows is why the server cannot be asked, which goes by itself.
 	text, _, ok := strings.Cut(waiting, ": "+promote.ErrUnderway.Error())
 	if underway || ok {
-		return text
+		return Cause(text)
 	}
-	return "waiting: " + waiting
+	return "waiting: " + Cause(waiting)
 }
 
 // Promise says where an acknowledged write is, empty when that is not known.

@@ -2,72 +2,114 @@ package console
 
 import (
 	"cmp"
-	"slices"
+	"regexp"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// meanings say what a step does for the server that it names. The names of steps are in
-// journals and say little to a newcomer.
-var meanings = map[promote.Goal]string{
-	promote.Revoked:          "receives nothing more from the old master",
-	promote.Drained:          "executes all that it received",
-	promote.Fed:              "gets what other replicas received",
-	promote.Armed:            "acknowledges commits",
-	promote.Disarmed:         "no longer acknowledges commits",
-	promote.Closed:           "is read-only, and the next master has everything",
-	promote.CaughtUp:         "has executed almost everything",
-	promote.Writable:         "is writable",
-	promote.Published:        "web servers learn the new state",
-	promote.Detached:         "no longer has its old source",
-	promote.Following:        "replicates from the right source",
-	promote.Fenced:           "is cut off from its clients, and read-only",
-	promote.Ackers:           "may acknowledge commits",
-	promote.Standing:         "changes its place in rotation",
-	promote.Seats:            "servers change their roles",
-	promote.Released:         "asks again for acknowledgements that commits wait for",
-	promote.Received:         "has received almost everything",
-	promote.Acks:             "commits wait for so many acknowledgements",
-	promote.Saved:            "its errant transactions are saved in the object store",
-	promote.Cloned:           "its data is replaced by a clone",
-	promote.Awake:            "runs the scheduled events",
-	promote.Confirmed:        "its ackers acknowledge a new commit",
-	promote.NotHeldElsewhere: "no other server has its errant transactions",
-	promote.Burned:           "reserves GTIDs with empty transactions",
-	promote.Harmless:         "its errant transactions are read",
-	promote.Applying:         "executes what it receives",
-	promote.Reconnected:      "connects to its source again",
-	promote.Killed:           "its guard kills mysqld",
-	promote.Relaxed:          "executes its relay log without a sync for each commit",
-	promote.Delayed:          "has its replication delay",
-	promote.Dismissed:        "stops sending to a removed host",
-	promote.Durable:          "has everything on disk, and syncs each commit again",
-	promote.Freed:            "clients can log in again",
-}
-
-// MeaningOf is Meaning for a step of which only the line in a log is left.
-func MeaningOf(line string) string {
-	goal, _, _ := strings.Cut(line, " ")
-	return meanings[promote.Goal(goal)]
-}
-
-// ownSubject lists the goals whose meaning is a whole sentence. The server is the subject of the others.
-var ownSubject = []promote.Goal{promote.Published, promote.Seats, promote.Acks, promote.Saved, promote.Cloned, promote.Confirmed,
-	promote.NotHeldElsewhere, promote.Harmless, promote.Killed, promote.Freed}
-
-// PlainStep turns a step's line in a log into words, such as "db1 gets what other replicas received". It returns an unknown line as it is.
+// PlainStep says what a step does, such as "db4 replicates from db2". It takes the step's line in the logs (promote.Step.String),
+// because the history keeps nothing else of it. It returns an unknown line as it is.
 func PlainStep(line string) string {
-	words, meaning := strings.Fields(line), MeaningOf(line)
-	if meaning == "" || len(words) < 2 {
-		return cmp.Or(meaning, line)
+	s, known := readStep(line)
+	if !known {
+		return line
 	}
-	servers := strings.ReplaceAll(strings.Trim(words[1], "{},"), ",", ", ")
-	if slices.Contains(ownSubject, promote.Goal(words[0])) {
-		return servers + ": " + meaning
-	}
-	return servers + " " + meaning
+	parts := strings.NewReplacer("SERVER", s.server, "SOURCE", cmp.Or(s.source, "its source"), "OTHERS", s.others, "NEED", s.need)
+	return parts.Replace(s.sentence())
 }
 
-// Meaning says in plain words what a step does.
-func Meaning(step promote.Step) string { return meanings[step.Goal] }
+// Cause returns the error of a step without the step's line, with which it begins. It names the step's server if the rest does not.
+func Cause(stepError string) string {
+	line, cause, _ := strings.Cut(stepError, ": ")
+	switch s, known := readStep(line); {
+	case !known || cause == "":
+		return stepError
+	case !strings.Contains(cause, s.server):
+		return s.server + ": " + cause
+	}
+	return cause
+}
+
+// loggedStep is the parts of a step's line.
+type loggedStep struct {
+	goal                         promote.Goal
+	server, source, others, need string
+	standing                     topology.Standing
+}
+
+var stepLine = regexp.MustCompile(`^([a-z-]+)(?: ([\w.-]+))?(?: (?:←|with) ([\w.-]+))?` + // goal, server, source
+	`(?: \{(\S+)\})?(?:, \d+ of \{\S+\}| (\d+))?(?: (in|out|maintenance|quarantined))?$`) // others, need, standing
+
+func readStep(line string) (s loggedStep, known bool) {
+	m := stepLine.FindStringSubmatch(line)
+	if m == nil {
+		return s, false
+	}
+	s = loggedStep{goal: promote.Goal(m[1]), server: m[2], source: m[3], others: strings.ReplaceAll(m[4], ",", ", "), need: m[5],
+		standing: topology.Standing(m[6])}
+	return s, s.sentence() != ""
+}
+
+// sentence is the step's row of sentences, unless the step lacks a part or has one that changes its meaning.
+func (s loggedStep) sentence() string {
+	switch {
+	case s.goal == promote.Standing:
+		return standings[s.standing]
+	case s.goal == promote.Revoked && s.others != "":
+		return "SERVER, OTHERS stop receiving from the old master"
+	case s.goal == promote.Fed && s.others != "":
+		return "SERVER gets what it lacks from OTHERS"
+	case s.goal == promote.Ackers && s.others == "":
+		return "no replica may acknowledge commits"
+	case s.goal == promote.Acks && s.need == "":
+		return "SERVER waits for no acknowledgement"
+	case s.goal == promote.Delayed && s.need == "":
+		return "SERVER replicates without a delay"
+	}
+	return sentences[s.goal]
+}
+
+// sentences say what the steps do. Their names are in journals and logs, and say little to a newcomer.
+var sentences = map[promote.Goal]string{
+	promote.Revoked:          "SERVER stops receiving from its source",
+	promote.Drained:          "SERVER executes all that it received",
+	promote.Fed:              "SERVER gets what other replicas received",
+	promote.Armed:            "SERVER acknowledges the commits of SOURCE",
+	promote.Disarmed:         "SERVER no longer acknowledges commits",
+	promote.Closed:           "SERVER becomes read-only, and SOURCE executes the rest",
+	promote.CaughtUp:         "SERVER catches up with SOURCE",
+	promote.Writable:         "SERVER is writable",
+	promote.Published:        "web servers learn the new state",
+	promote.Detached:         "SERVER forgets its old source",
+	promote.Following:        "SERVER replicates from SOURCE",
+	promote.Fenced:           "SERVER is cut off from its clients, and read-only",
+	promote.Ackers:           "OTHERS may acknowledge commits",
+	promote.Seats:            "servers change their roles",
+	promote.Released:         "SERVER asks again for acknowledgements that commits wait for",
+	promote.Received:         "SERVER receives what SOURCE has committed",
+	promote.Acks:             "each commit at SERVER waits for NEED of its ackers",
+	promote.Saved:            "the errant transactions of SERVER are saved in the object store",
+	promote.Cloned:           "the data of SERVER is replaced by a clone of SOURCE",
+	promote.Awake:            "SERVER runs the scheduled events",
+	promote.Confirmed:        "the ackers of SERVER acknowledge a new commit",
+	promote.NotHeldElsewhere: "no other server has the errant transactions of SERVER",
+	promote.Burned:           "SERVER reserves GTIDs with empty transactions",
+	promote.Harmless:         "the errant transactions of SERVER are read",
+	promote.Applying:         "SERVER executes what it receives",
+	promote.Reconnected:      "SERVER connects to its source again",
+	promote.Killed:           "the guard of SERVER kills mysqld",
+	promote.Relaxed:          "SERVER executes its relay log without a sync for each commit",
+	promote.Delayed:          "SERVER replicates with a delay of NEED s",
+	promote.Dismissed:        "SERVER stops sending to the removed OTHERS",
+	promote.Durable:          "SERVER has everything on disk, and syncs each commit again",
+	promote.Freed:            "clients can log in at SERVER again",
+}
+
+var standings = map[topology.Standing]string{
+	topology.In:          "SERVER is in rotation",
+	topology.Out:         "SERVER is out of rotation",
+	topology.Maintenance: "SERVER is in maintenance",
+	topology.Quarantined: "SERVER is quarantined",
+}

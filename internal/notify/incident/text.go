@@ -100,8 +100,9 @@ func attention(product string, level summary.Level, v topology.Verdict) journal.
 }
 
 func planWaits(plan promote.Plan, waiting string) journal.Message {
-	return journal.Message{Subject: fmt.Sprintf("%s needs you: the %s waits", plan.Product, plan.Kind), Happened: sentence(waiting),
-		Does: "failoverd keeps retrying.", Do: fmt.Sprintf("`failoverd explain %s` shows what it waits for.", plan.Product)}
+	return journal.Message{Subject: fmt.Sprintf("%s needs you: the %s waits", plan.Product, plan.Name()),
+		Happened: sentence(console.Cause(waiting)), Does: "failoverd keeps retrying.",
+		Do: fmt.Sprintf("`failoverd explain %s` shows what it waits for.", plan.Product)}
 }
 
 func cannotJudge(products []string) journal.Message {
