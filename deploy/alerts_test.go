@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goccy/go-yaml"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
@@ -43,7 +43,7 @@ func alerts(t *testing.T) []alert {
 			Rules []alert `yaml:"rules"`
 		} `yaml:"groups"`
 	}
-	require.NoError(t, yaml.UnmarshalWithOptions([]byte(read(t, "alerts.yaml")), &file, yaml.Strict()))
+	require.NoError(t, yaml.Load([]byte(read(t, "alerts.yaml")), &file, yaml.WithKnownFields()))
 	require.Len(t, file.Groups, 1)
 	return file.Groups[0].Rules
 }

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goccy/go-yaml"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/search"
@@ -53,7 +53,9 @@ func TestTheLogOfAReleaseIsListedInEveryFormat(t *testing.T) {
 		require.Equal(t, exitDone, code, errs)
 		require.NoError(t, json.Unmarshal([]byte(out), &documents[0]))
 		_, out, _ = s.run(command + filter + " -o yaml")
-		converted, err := yaml.YAMLToJSON([]byte(out))
+		var read map[string]any
+		require.NoError(t, yaml.Unmarshal([]byte(out), &read))
+		converted, err := json.Marshal(read)
 		require.NoError(t, err)
 		require.NoError(t, json.Unmarshal(converted, &documents[1]))
 		assert.Equal(t, documents[0], documents[1])

@@ -7,11 +7,11 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/goccy/go-yaml"
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/host/printable"
+	"github.com/failoverd/failoverd/internal/host/yamlfile"
 )
 
 // format is the value of -o.
@@ -49,7 +49,7 @@ func (f *format) Set(text string) error {
 func (c *cli) encode(f format, document any) error {
 	data, err := json.MarshalIndent(document, "", "  ")
 	if err == nil && f == asYAML {
-		data, err = yaml.JSONToYAML(data) // the same names and forms as in JSON
+		data, err = yamlfile.FromJSON(data) // the same names and forms as in JSON
 	}
 	if err != nil {
 		return err

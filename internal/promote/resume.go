@@ -2,6 +2,7 @@ package promote
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
@@ -113,7 +114,7 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 		return Abort, "nothing was opened: " + p.NoHeir(plan.Target)
 	case plan.Loss == nil && len(p.Restarted()) > 0 && noFailover(p) != "":
 		return Abort, "nothing was opened: " + noFailover(p)
-	case plan.Rule == topology.RuleOperator && !p.Missed(plan.From) && p.Rests("target", plan.Target):
+	case plan.Rule == topology.RuleOperator && !p.Missed(plan.From) && slices.Contains(p.Backoffs.FailedTargets, plan.Target):
 		return Abort, fmt.Sprintf("%s cannot be made ready (%s), and the old master %s is there: nothing was opened", plan.Target,
 			failed, plan.From)
 	case plan.Rule == topology.RuleOperator && p.Up(plan.Target):

@@ -22,7 +22,7 @@ func TestResume(t *testing.T) {
 	behind := For(all["master-behind-acker/came-back-with-less"], topology.Judge(all["master-behind-acker/came-back-with-less"]))
 	asked, askedWell, askedDead := *failover, well, dead
 	asked.Rule, asked.Actor = "operator", "ann"
-	askedWell.Resting, askedDead.Resting = []string{"target/b"}, []string{"target/b"}
+	askedWell.Backoffs.FailedTargets, askedDead.Backoffs.FailedTargets = []string{"b"}, []string{"b"}
 	opened := func(kind Kind, c topology.Case) Progress {
 		return Progress{Next: 2, Plan: Plan{Kind: kind, From: "b", Target: "a", After: &c.Chain, Commit: 1,
 			Steps: []Step{{Goal: Drained, Server: "a"}, {Goal: Writable, Server: "a"}, {Goal: Awake, Server: "a", Lenient: true}}}}

@@ -50,7 +50,7 @@ func TestStoppedFallbackIsUpgradedAndNotRebuilt(t *testing.T) {
 	s := upgrading(t, "d")
 	link := s.facts("d").Link
 	link.SQL, link.SQLError, link.SourceAddr = topology.Off, "syntax error", s.chain().Servers[1].Addr()
-	s.c.Resting = []string{"applier-stopped/d"}
+	s.c.Backoffs.Repairs = []topology.Backoff{{Rule: topology.RuleApplierStopped, Server: "d"}}
 	assert.Contains(t, s.text(), "Upgrade MySQL there")
 	assert.NotContains(t, s.text(), "rebuil")
 	protected, why := s.now().Digest().Protection()
@@ -95,7 +95,7 @@ func TestUpgradedReplicaThatStopsIsRepairedFirstAndNotDowngraded(t *testing.T) {
 		}
 		d := s.facts("d")
 		d.Version, d.Link.SQL, d.Link.SQLError, d.Link.NoPlugin = c.upgraded, topology.Off, "error", c.noPlugin
-		s.c.Resting = []string{"applier-stopped/d"}
+		s.c.Backoffs.Repairs = []topology.Backoff{{Rule: topology.RuleApplierStopped, Server: "d"}}
 		assert.Contains(t, s.summary().Do.Text, c.says)
 		assert.Contains(t, s.versions(), "Next: repair the applier of d")
 	}

@@ -58,7 +58,7 @@ func (p *Assessment) relief() string {
 	if len(fit) == len(p.Chain.Ackers) || len(p.Counted(fit, nil)) >= p.Chain.AcksNeeded() {
 		return ""
 	}
-	return p.nextOf(func(name string) bool { return !p.Chain.IsAcker(name) && !p.rests(RuleAckersAstray, name) })
+	return p.nextOf(func(name string) bool { return !p.Chain.IsAcker(name) && !p.backsOff(RuleAckersAstray, name) })
 }
 
 // acks says whether the acker answers and is up to date: it acknowledges, or will
@@ -171,17 +171,13 @@ func (p *Assessment) rescue() (AckerChange, string) {
 	return AckerChange{}, ""
 }
 
-// MoreAcks is the repair that pauses at the master after a rescue lowered the number of acknowledgements: while the
-// reason lasts, each try to raise it stalls the writes again.
-const MoreAcks = "more-acks"
-
 // tidy is the change that makes the acker set what the policy wants, and what makes up
 // for ackers that are silent, as far as that is possible now.
 func (p *Assessment) tidy() AckerChange {
 	r := AckerChange{}
 	need, want, c := p.Chain.AcksNeeded(), max(p.Chain.Policy.Acks, 1), p.cover()
 	for _, s := range p.Chain.Servers {
-		if s.Name == c.spare || (p.wanted(s) && !p.Chain.IsAcker(s.Name) && p.receives(p.seen[s.Name]) && !p.rests(RuleAckersAstray, s.Name)) {
+		if s.Name == c.spare || (p.wanted(s) && !p.Chain.IsAcker(s.Name) && p.receives(p.seen[s.Name]) && !p.backsOff(RuleAckersAstray, s.Name)) {
 			r.Grow = append(r.Grow, s.Name)
 		}
 	}
@@ -229,7 +225,7 @@ func (p *Assessment) tidy() AckerChange {
 	if r.Acks < need { // lowering for want of ackers is for a rescue
 		r.Acks = need
 	}
-	if r.Acks > need && (p.Stalled() > 0 || p.rests(MoreAcks, p.master.Name)) {
+	if r.Acks > need && (p.Stalled() > 0 || slices.Contains(p.Backoffs.AcksLowered, p.master.Name)) {
 		r.Acks = need // ackers that answer and acknowledge nothing look whole until they are counted on
 	}
 	return r

@@ -26,9 +26,8 @@ type Case struct {
 	MarkAge Duration `json:"markAge,omitempty"`
 	// Published says that the newest published document shows the chain as it is.
 	Published bool `json:"published"`
-	// Resting are the repairs that failed a moment ago, as "rule/server": Judge
-	// passes over them, so that they do not stand in the way of others.
-	Resting []string `json:"resting,omitempty"`
+	// Backoffs are what the leader does not try again at the moment.
+	Backoffs Backoffs `json:"backoffs,omitzero"`
 	// Refilling is the server that a dump service fills from a copy in an object store at the moment, empty for none. It
 	// ends that within seconds once a server can be copied.
 	Refilling string `json:"refilling,omitempty"`
@@ -219,19 +218,6 @@ const blindTimeout = Duration(30 * time.Second)
 func (s *seen) blind() bool { return s.up() && s.examined >= blindTimeout }
 
 func (p *Assessment) quorum() int { return p.Watchers/2 + 1 }
-
-// rests says that the rule's repair of this server is given a rest.
-func (p *Assessment) rests(rule RuleName, server string) bool {
-	for _, r := range p.Resting {
-		if r == string(rule)+"/"+server {
-			return true
-		}
-	}
-	return false
-}
-
-// Rests says that the rule's repair of this server failed lately and is given a rest.
-func (p *Assessment) Rests(rule RuleName, server string) bool { return p.rests(rule, server) }
 
 // factsBeforeMaster are the youngest facts of a server that are not younger than
 // the master's: what they hold, the master has had time to show.

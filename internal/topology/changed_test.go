@@ -201,9 +201,10 @@ var changedCases = []struct {
 		together(cloningB, at("a", func(f *Facts) { f.SuperReadOnly, f.Source = true, SourceSemiSync{} }))},
 	{"connected ackers are reconnected", RuleAckersStuck, "a", together(allAck, stalledFor(time.Minute))},
 	{"and then the master is given up", RuleMasterStuck, "a",
-		together(allAck, stalledFor(time.Minute), func(c *Case) { c.Resting = []string{Reconnected + "/a"} })},
+		together(allAck, stalledFor(time.Minute), func(c *Case) { c.Backoffs.AckersReconnected = []string{"a"} })},
 	{"commits wait without semi-sync in the policy", RuleWritesStalled, "a", together(stalledFor(11*time.Second), func(c *Case) {
-		c.Chain.Policy.Durability, c.Resting = Async, []string{"master-unprotected/a", "replica-astray/b", "replica-astray/c"}
+		c.Chain.Policy.Durability = Async
+		c.Backoffs.Repairs = []Backoff{{RuleMasterUnprotected, "a"}, {RuleReplicaAstray, "b"}, {RuleReplicaAstray, "c"}}
 	})},
 }
 

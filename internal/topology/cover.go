@@ -37,7 +37,7 @@ func (p *Assessment) cover() cover {
 		return c
 	}
 	whole := p.whole(p.Chain.Ackers, nil)
-	fresh := func(name string) bool { return !p.Chain.IsAcker(name) && !p.rests(RuleAckersAstray, name) }
+	fresh := func(name string) bool { return !p.Chain.IsAcker(name) && !p.backsOff(RuleAckersAstray, name) }
 	able := whole
 	for _, s := range p.Chain.Servers {
 		if p.able(s) && fresh(s.Name) {

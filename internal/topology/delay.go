@@ -32,7 +32,7 @@ func delayAstray(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if s.Standing == In && seen.up() && seen.facts != nil && p.Chain.DelayAstray(s, *seen.facts) && !seen.facts.Link.ApplierStopped() &&
-			!p.rests(RuleDelayAstray, s.Name) {
+			!p.backsOff(RuleDelayAstray, s.Name) {
 			return found{server: s.Name, why: fmt.Sprintf("%s has a delay of %s, and the inventory says %s", s.Name, seen.facts.Link.Delay,
 				s.Delay)}, true
 		}

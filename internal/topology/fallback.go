@@ -80,7 +80,7 @@ func (p *Assessment) FallbackAcker(master string, may func(name string) bool) (b
 
 // spareFallback is FallbackAcker for the present master, beside its present ackers.
 func (p *Assessment) spareFallback() string {
-	return p.FallbackAcker(p.master.Name, func(name string) bool { return !p.Chain.IsAcker(name) && !p.rests(RuleAckersLost, name) })
+	return p.FallbackAcker(p.master.Name, func(name string) bool { return !p.Chain.IsAcker(name) && !p.backsOff(RuleAckersLost, name) })
 }
 
 // properSource is Chain.SourceOf, but a fallback whose applier has stopped follows the candidate in any seat. It could not pass on

@@ -104,7 +104,7 @@ func Judge(c Case) Verdict { return c.Digest().Judge() }
 // Judge returns the verdict of an existing assessment. Making the assessment costs more than judging it.
 func (p *Assessment) Judge() Verdict {
 	for _, rule := range Rules {
-		if f, ok := rule.when(p); ok && !p.rests(rule.Name, f.server) {
+		if f, ok := rule.when(p); ok && !p.backsOff(rule.Name, f.server) {
 			return rule.verdict(f)
 		}
 	}

@@ -59,7 +59,7 @@ func (p *Assessment) lastResort() string {
 			continue
 		}
 		receives := p.receives(p.seen[s.Name])
-		if (best == "" || receives && !attached) && (receives || p.attachable(p.seen[s.Name])) && !p.rests(RuleAckersLost, s.Name) {
+		if (best == "" || receives && !attached) && (receives || p.attachable(p.seen[s.Name])) && !p.backsOff(RuleAckersLost, s.Name) {
 			best, attached = s.Name, receives
 		}
 	}
@@ -83,7 +83,7 @@ func (p *Assessment) barredAcker() string {
 		return fallback
 	}
 	for _, s := range p.Chain.Servers {
-		if p.ready(s) && !p.mayAck(s.Name) && !p.uselessAcker(s.Name) && !p.Chain.IsAcker(s.Name) && !p.rests(RuleAckersLost, s.Name) {
+		if p.ready(s) && !p.mayAck(s.Name) && !p.uselessAcker(s.Name) && !p.Chain.IsAcker(s.Name) && !p.backsOff(RuleAckersLost, s.Name) {
 			return s.Name
 		}
 	}
@@ -102,7 +102,7 @@ func (p *Assessment) lateAcker() string {
 		source := p.at(seen.facts.Link.SourceAddr)
 		orphaned := source != nil && source.server.Name != p.master.Name && p.Missed(source.server.Name)
 		if (orphaned || seen.facts.Link.ApplierStopped()) && p.behind(seen) && seen.facts.Held().Contains(mf.Purged) &&
-			!p.barredButForSeries(s.Name, AsAcker) && !p.Chain.IsAcker(s.Name) && !p.IsStopping(s.Name) && !p.rests(RuleAckersLost, s.Name) {
+			!p.barredButForSeries(s.Name, AsAcker) && !p.Chain.IsAcker(s.Name) && !p.IsStopping(s.Name) && !p.backsOff(RuleAckersLost, s.Name) {
 			return s.Name
 		}
 	}

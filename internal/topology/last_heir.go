@@ -1,5 +1,7 @@
 package topology
 
+import "slices"
+
 // lastHeir is the heir that is promoted when no promotion is possible without a server that is out of rotation. That
 // server is promoted itself, or the heir is fed from it. What only it has becomes the chain's. A regular heir that is
 // away is waited for first.
@@ -19,8 +21,8 @@ func (p *Assessment) lastHeir() *seen {
 		switch {
 		case heir.Standing == In && (!s.up() && s.unanswered < candidateTimeout || s.up() && s.facts == nil):
 			return nil
-		case !s.up() || !p.Sound(heir.Name) || p.Barred(heir.Name, AsMaster) != nil || p.rests("target", heir.Name) || s.doubted() ||
-			p.incomplete(s) != "":
+		case !s.up() || !p.Sound(heir.Name) || p.Barred(heir.Name, AsMaster) != nil ||
+			slices.Contains(p.Backoffs.FailedTargets, heir.Name) || s.doubted() || p.incomplete(s) != "":
 		case best == nil || best.server.Standing != In && heir.Standing == In:
 			best = s
 		}

@@ -53,7 +53,7 @@ func (p *Assessment) DueAfter(first Verdict) Verdict {
 	}
 	for _, rule := range Rules {
 		f, ok := rule.when(p)
-		if !ok || p.rests(rule.Name, f.server) {
+		if !ok || p.backsOff(rule.Name, f.server) {
 			continue
 		}
 		switch rule.Action {

@@ -30,7 +30,7 @@ func (s Server) RelaxedDoubt(process string) *Suspicion {
 
 func serverRelaxed(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
-		if s.Relaxed != "" && p.Up(s.Name) && !p.rests(RuleServerRelaxed, s.Name) {
+		if s.Relaxed != "" && p.Up(s.Name) && !p.backsOff(RuleServerRelaxed, s.Name) {
 			return found{server: s.Name, why: fmt.Sprintf("a failover that was given up has left %s without a sync for each commit", s.Name)}, true
 		}
 	}

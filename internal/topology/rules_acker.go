@@ -12,7 +12,7 @@ func (p *Assessment) ackerFor() string { return p.standIn("") }
 // standIn is ackerFor when one server is about to leave.
 func (p *Assessment) standIn(leaving string) string {
 	return p.nextOf(func(name string) bool {
-		return name != leaving && (!p.Chain.IsAcker(name) || !p.acks(name)) && !p.rests(RuleAckersLost, name)
+		return name != leaving && (!p.Chain.IsAcker(name) || !p.acks(name)) && !p.backsOff(RuleAckersLost, name)
 	})
 }
 
@@ -137,7 +137,7 @@ func masterUnprotected(p *Assessment) (found, bool) {
 	}
 	for _, acker := range p.Chain.Ackers {
 		a := p.seen[acker]
-		if a == nil || !a.up() || a.facts == nil || a.server.Standing != In || p.rests(RuleMasterUnprotected, acker) ||
+		if a == nil || !a.up() || a.facts == nil || a.server.Standing != In || p.backsOff(RuleMasterUnprotected, acker) ||
 			p.Unable(acker, AsAcker) != nil {
 			continue
 		}

@@ -9,7 +9,7 @@ import (
 func secondMaster(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Name == p.master.Name || s.Standing == Maintenance || p.rests(RuleSecondMaster, s.Name) || !seen.up() || seen.facts == nil ||
+		if s.Name == p.master.Name || s.Standing == Maintenance || p.backsOff(RuleSecondMaster, s.Name) || !seen.up() || seen.facts == nil ||
 			p.mayBeMaster(seen) || !seen.facts.Open() {
 			continue
 		}
@@ -33,7 +33,7 @@ func fenceUnfinished(p *Assessment) (found, bool) {
 func (p *Assessment) halfFenced() (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if (s.Name == p.master.Name && s.Name != p.Chain.Fencing) || s.Standing == Maintenance || p.rests(RuleFenceUnfinished, s.Name) {
+		if (s.Name == p.master.Name && s.Name != p.Chain.Fencing) || s.Standing == Maintenance || p.backsOff(RuleFenceUnfinished, s.Name) {
 			continue
 		}
 		if seen.offline > 0 && !seen.up() {

@@ -141,7 +141,7 @@ func (p *Assessment) lacking(x *seen) string {
 func masterMoved(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		x := p.seen[s.Name]
-		if s.Name == p.master.Name || p.rests(RuleMasterMoved, s.Name) || !x.apart() || p.unclear(x) != "" {
+		if s.Name == p.master.Name || p.backsOff(RuleMasterMoved, s.Name) || !x.apart() || p.unclear(x) != "" {
 			continue
 		}
 		return found{server: s.Name, why: fmt.Sprintf("%s, master %s of epoch %d takes none: somebody made %s the master", p.openAnd(x),

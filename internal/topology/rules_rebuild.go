@@ -81,7 +81,7 @@ func (s *seen) executesLate() bool {
 
 func serverRebuild(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
-		if donor := p.rebuildFrom(s.Name); donor != "" && !p.rests(RuleServerRebuild, s.Name) {
+		if donor := p.rebuildFrom(s.Name); donor != "" && !p.backsOff(RuleServerRebuild, s.Name) {
 			return found{server: s.Name, why: fmt.Sprintf("%s is quarantined and is rebuilt from %s", s.Name, donor)}, true
 		}
 	}

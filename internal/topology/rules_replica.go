@@ -19,7 +19,7 @@ func (p *Assessment) errantAt(s *seen) GTIDSet {
 
 func serverErrant(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
-		if s.Name == p.master.Name || s.Standing == Maintenance || p.rests(RuleServerErrant, s.Name) {
+		if s.Name == p.master.Name || s.Standing == Maintenance || p.backsOff(RuleServerErrant, s.Name) {
 			continue
 		}
 		if s.Standing == Quarantined {
@@ -41,7 +41,7 @@ func serverLeftBehind(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if s.Name == p.master.Name || (s.Standing != In && s.Standing != Out) || !seen.up() || seen.facts == nil ||
-			p.rests(RuleServerLeftBehind, s.Name) {
+			p.backsOff(RuleServerLeftBehind, s.Name) {
 			continue
 		}
 		if u := p.failed(s.Name, ReqHasData); s.Standing == In && u != nil && p.measure() != nil {
@@ -86,7 +86,7 @@ func serverReturned(p *Assessment) (found, bool) {
 	}
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Standing != Out || !seen.up() || seen.facts == nil || seen.facts.Open() || p.rests(RuleServerReturned, s.Name) ||
+		if s.Standing != Out || !seen.up() || seen.facts == nil || seen.facts.Open() || p.backsOff(RuleServerReturned, s.Name) ||
 			!p.errantAt(seen).Empty() {
 			continue
 		}
@@ -102,7 +102,7 @@ func replicaAstray(p *Assessment) (first found, ok bool) {
 	}
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Standing != In || s.Name == p.master.Name || !seen.up() || seen.facts == nil || p.rests(RuleReplicaAstray, s.Name) {
+		if s.Standing != In || s.Name == p.master.Name || !seen.up() || seen.facts == nil || p.backsOff(RuleReplicaAstray, s.Name) {
 			continue
 		}
 		if _, ok := p.stoppedByHand(seen); ok || p.Fails(s.Name, ReqHasData) {
@@ -140,7 +140,7 @@ func (p *Assessment) SourceFor(name string) Server {
 	case s == nil:
 	case replica != nil && replica.facts != nil && replica.pinned() && p.follows(replica, p.master):
 		return p.master
-	case source.Name != p.master.Name && (p.rests(Lasting, source.Name) || p.Barred(source.Name, AsSource) != nil):
+	case source.Name != p.master.Name && (slices.Contains(p.Backoffs.FailingAppliers, source.Name) || p.Barred(source.Name, AsSource) != nil):
 		return p.master
 	case s.missed() >= p.quorum() && s.unanswered >= p.Chain.Policy.DeadAfter:
 		return p.master
@@ -187,7 +187,7 @@ func astray(f *Facts, source Server, mayAck bool) string {
 
 func eventsAsleep(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
-	if mf == nil || !mf.Open() || mf.AsleepEvents == 0 || p.rests(RuleEventsAsleep, p.master.Name) {
+	if mf == nil || !mf.Open() || mf.AsleepEvents == 0 || p.backsOff(RuleEventsAsleep, p.master.Name) {
 		return found{}, false
 	}
 	return found{server: p.master.Name, why: fmt.Sprintf("%d scheduled events do not run at master %s", mf.AsleepEvents, p.master.Name)}, true

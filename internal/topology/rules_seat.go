@@ -12,7 +12,7 @@ const candidateTimeout = Duration(time.Minute)
 
 // raisable is the best slave that could take the candidate's seat now.
 func (p *Assessment) raisable(rule RuleName) (Server, bool) {
-	return p.Chain.bestSlave(p.master, func(s Server) bool { return p.mayBeCandidate(s) && !p.rests(rule, s.Name) })
+	return p.Chain.bestSlave(p.master, func(s Server) bool { return p.mayBeCandidate(s) && !p.backsOff(rule, s.Name) })
 }
 
 func candidateLost(p *Assessment) (found, bool) {
@@ -31,7 +31,7 @@ func candidateLost(p *Assessment) (found, bool) {
 	case s.blind() && s.examined >= candidateTimeout:
 		why = fmt.Sprintf("candidate %s answers and could not be examined for %s: look whether its disk is full or stuck", candidate.Name,
 			s.examined.Std().Round(time.Second))
-	case s.up() && s.facts != nil && s.broken() && p.rests(Lasting, candidate.Name):
+	case s.up() && s.facts != nil && s.broken() && slices.Contains(p.Backoffs.FailingAppliers, candidate.Name):
 		why = fmt.Sprintf("candidate %s cannot apply what it receives: %s", candidate.Name, s.facts.Link.SQLError)
 	case p.Barred(candidate.Name, AsMaster) != nil:
 		why = fmt.Sprintf("candidate %s may not be master (%s)", candidate.Name, p.Barred(candidate.Name, AsMaster))
@@ -64,7 +64,7 @@ func gtidsReusable(p *Assessment) (found, bool) {
 	}
 	for _, s := range p.Chain.Servers {
 		if s.Standing != In || s.Name == p.master.Name || !p.Reusable(s.Name) || !p.seen[s.Name].up() || p.seen[s.Name].blind() ||
-			p.rests(RuleGTIDsReusable, s.Name) {
+			p.backsOff(RuleGTIDsReusable, s.Name) {
 			continue
 		}
 		set := p.givesAgain(s.Name)
@@ -87,7 +87,7 @@ func maintenanceOver(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if s.Standing != Maintenance || s.Until.IsZero() || p.Now.Before(s.Until) || !seen.up() || seen.facts == nil ||
-			p.rests(RuleMaintenanceOver, s.Name) {
+			p.backsOff(RuleMaintenanceOver, s.Name) {
 			continue
 		}
 		return found{server: s.Name, why: fmt.Sprintf("the maintenance of %s was until %s", s.Name, Clock(s.Until))}, true

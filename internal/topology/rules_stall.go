@@ -66,11 +66,8 @@ func (p *Assessment) FailoverHelps() bool {
 	return p.canFailOver() && slices.ContainsFunc(p.Chain.Servers, func(s Server) bool { return s.Name != target && p.able(s) })
 }
 
-// Reconnected rests at a master whose ackers were reconnected lately.
-const Reconnected = "reconnected"
-
 func ackersStuck(p *Assessment) (found, bool) {
-	if p.Stalled() < reconnectAfter || p.rests(Reconnected, p.master.Name) {
+	if p.Stalled() < reconnectAfter || slices.Contains(p.Backoffs.AckersReconnected, p.master.Name) {
 		return found{}, false
 	}
 	connected := p.Counted(p.Chain.Ackers, nil)
@@ -81,7 +78,7 @@ func ackersStuck(p *Assessment) (found, bool) {
 // masterStuck comes after the ackers were reconnected in vain. One that is still receiving a large transaction hears
 // nothing else meanwhile, and is given its time.
 func masterStuck(p *Assessment) (found, bool) {
-	if p.Stalled() < stuckAfter || !p.rests(Reconnected, p.master.Name) || p.inHoldDown() || !p.FailoverHelps() {
+	if p.Stalled() < stuckAfter || !slices.Contains(p.Backoffs.AckersReconnected, p.master.Name) || p.inHoldDown() || !p.FailoverHelps() {
 		return found{}, false
 	}
 	connected := slices.DeleteFunc(p.Counted(p.Chain.Ackers, nil), func(name string) bool {

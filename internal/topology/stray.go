@@ -19,7 +19,7 @@ func (p *Assessment) unread(s *seen) GTIDSet {
 
 func serverStray(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
-		if s.Name == p.master.Name || (s.Standing != In && s.Standing != Out) || p.rests(RuleServerStray, s.Name) {
+		if s.Name == p.master.Name || (s.Standing != In && s.Standing != Out) || p.backsOff(RuleServerStray, s.Name) {
 			continue
 		}
 		if unread := p.unread(p.seen[s.Name]); !unread.Empty() {

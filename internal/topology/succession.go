@@ -94,7 +94,7 @@ func (p *Assessment) NoHeir(name string) string {
 // drawback ranks what is against an heir that could be promoted, 0 for nothing.
 func (p *Assessment) drawback(s *seen) int {
 	name := s.server.Name
-	late, failed := s.stuck() > 0 || s.delayed(), p.rests("target", name)
+	late, failed := s.stuck() > 0 || s.delayed(), slices.Contains(p.Backoffs.FailedTargets, name)
 	worstFirst := []bool{
 		s.doubted() || late && failed,
 		p.strands(name),

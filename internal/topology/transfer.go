@@ -10,9 +10,6 @@ import (
 // reader on the same line would halve its speed. So the ackers are left alone while bytes arrive, and a server relieves them only
 // when it has more than they have. One that does not replicate from the master gets a trial, which ends unless it is much faster.
 
-// Tried rests at a master where a replica had its trial lately.
-const Tried = "tried"
-
 const (
 	// TransferPause is how long a transfer still counts after its last byte. TCP pauses after losses, and the master needs a moment to
 	// finish the commit.
@@ -67,7 +64,7 @@ func (p *Assessment) overtook(s, acker *seen) bool {
 // relieve is the rescue during a transfer.
 func (p *Assessment) relieve(acker *seen) (AckerChange, string) {
 	stand := p.nextOf(func(name string) bool {
-		return !p.Chain.IsAcker(name) && p.overtook(p.seen[name], acker) && !p.rests(RuleAckersLost, name)
+		return !p.Chain.IsAcker(name) && p.overtook(p.seen[name], acker) && !p.backsOff(RuleAckersLost, name)
 	})
 	if stand == "" {
 		return AckerChange{}, ""
@@ -83,14 +80,14 @@ func (p *Assessment) transferring(acker *seen) string {
 
 func ackerSlow(p *Assessment) (found, bool) {
 	acker := p.transfer()
-	if acker == nil || p.Stalled() < trialAfter || p.rests(Tried, p.master.Name) {
+	if acker == nil || p.Stalled() < trialAfter || slices.Contains(p.Backoffs.AckerTried, p.master.Name) {
 		return found{}, false
 	}
 	other := p.nextOf(func(name string) bool {
 		if link := p.seen[name].facts.Link; link != nil && link.ApplierStopped() { // the plan would start it
 			return false
 		}
-		return !p.Chain.IsAcker(name) && !p.follows(p.seen[name], p.master) && !p.rests(RuleAckerSlow, name)
+		return !p.Chain.IsAcker(name) && !p.follows(p.seen[name], p.master) && !p.backsOff(RuleAckerSlow, name)
 	})
 	return found{server: other, why: fmt.Sprintf("%s. %s replicates from %s for as long as it is much faster", p.transferring(acker), other,
 		p.master.Name)}, other != ""

@@ -11,10 +11,10 @@ func receivesAt(names string, rate int64) change {
 	return at(names, func(f *Facts) { f.Link.Bytes, f.Link.Inflow = 1<<20, rate })
 }
 
-func resting(keys ...string) change { return func(c *Case) { c.Resting = keys } }
-
 func TestTransferIsLeftAloneUnlessAnotherServerDoesBetter(t *testing.T) {
-	const rate, tried = 1 << 20, Tried + "/a"
+	const rate = 1 << 20
+	tried := func(c *Case) { c.Backoffs.AckerTried = []string{"a"} }
+	reconnected := func(c *Case) { c.Backoffs.AckersReconnected = []string{"a"} }
 	slow := together(stalledFor(2*time.Minute), receivesAt("b", rate))
 	master, _ := changed(t).Chain.At(Master)
 	onTrial := at("c", func(f *Facts) {
@@ -27,11 +27,11 @@ func TestTransferIsLeftAloneUnlessAnotherServerDoesBetter(t *testing.T) {
 		server string
 	}{
 		"another line is tried":          {together(), RuleAckerSlow, "c"},
-		"no reconnect, no second acker":  {resting(tried), RuleCommitsStalled, "a"},
-		"no failover":                    {together(allAck, resting(tried, Reconnected+"/a")), RuleCommitsStalled, "a"},
-		"faster replica stays on trial":  {together(resting(tried), onTrial, receivesAt("c", 5*rate)), RuleCommitsStalled, "a"},
-		"replica on the same line stops": {together(resting(tried), onTrial, receivesAt("c", rate)), RuleReplicaAstray, "c"},
-		"replica that has it takes over": {together(resting(tried), hasIt), RuleAckersLost, "d"},
+		"no reconnect, no second acker":  {tried, RuleCommitsStalled, "a"},
+		"no failover":                    {together(allAck, tried, reconnected), RuleCommitsStalled, "a"},
+		"faster replica stays on trial":  {together(tried, onTrial, receivesAt("c", 5*rate)), RuleCommitsStalled, "a"},
+		"replica on the same line stops": {together(tried, onTrial, receivesAt("c", rate)), RuleReplicaAstray, "c"},
+		"replica that has it takes over": {together(tried, hasIt), RuleAckersLost, "d"},
 		"transfer has ended in silence":  {together(receivesAt("b", 0), unheardAt("b", 4*time.Second)), RuleAckersLost, "d"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -66,7 +64,7 @@ type Controller struct {
 	skipped     string           // the recovery that was recorded as not done
 	braked      string           // what the global brake said of the failover that is due
 	brakedAt    time.Time        // and when
-	resting     map[string]rest  // repairs that failed lately
+	backoffs    backoffs         // what is not tried again yet
 	settledAt   time.Time        // when a plan last ended or promoted a server, or this controller began
 	settled     map[string]bool  // servers where earlier leaders' sessions are ended
 	quietUntil  time.Time        // until then that waits where nothing is to be done
@@ -89,7 +87,7 @@ type Controller struct {
 
 // guarded is what the tick that is under way judged an open plan with, for Urgent.
 type guarded struct {
-	resting   []string
+	backoffs  topology.Backoffs
 	settledAt time.Time
 }
 
@@ -97,13 +95,6 @@ type guarded struct {
 type mark struct {
 	set   topology.GTIDSet
 	since time.Time
-}
-
-// rest keeps a repair that failed from being tried over and over.
-type rest struct {
-	until time.Time
-	pause time.Duration
-	why   string // what failed
 }
 
 // Event is one line about what a controller does, for the log.
@@ -128,7 +119,7 @@ type Status struct {
 
 // NewController returns a controller for one product.
 func NewController(product string, around Environment, say func(Event)) *Controller {
-	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), resting: map[string]rest{}, settled: map[string]bool{},
+	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), backoffs: newBackoffs(), settled: map[string]bool{},
 		debts: map[string]debt{}}
 	m.setHighWater(topology.GTIDSet{})
 	m.began = m.settledAt
@@ -220,8 +211,8 @@ func (m *Controller) tend(ctx context.Context) (again bool, err error) {
 	if err := m.settleSessions(ctx, c); err != nil {
 		return false, err
 	}
-	if c.Resting = m.restingAt(c.Now); len(c.Resting) > 0 {
-		due = c.Due()
+	if c.Backoffs = m.backoffs.at(c.Now); len(c.Backoffs.Repairs)+len(c.Backoffs.FailedTargets)+len(c.Backoffs.AcksLowered) > 0 {
+		due = c.Due() // the first verdict did not know of these
 	}
 	plan := promote.For(c.Case, due)
 	if may, _ := c.Chain.MayAct(c.Now, due.Action); !may || plan == nil {
@@ -235,7 +226,7 @@ func (m *Controller) tend(ctx context.Context) (again bool, err error) {
 	case err != nil:
 		return false, err
 	}
-	m.restAccepted(*plan, c.Chain)
+	m.backOffAccepted(*plan, c.Chain)
 	m.skipped, m.braked = "", ""
 	return true, nil
 }
@@ -278,10 +269,10 @@ func (m *Controller) accept(ctx context.Context, plan promote.Plan) error {
 	return nil
 }
 
-// statusVerdict is what to say of a chain whose repair failed a moment ago and rests: the
+// statusVerdict is what to say of a chain whose repair failed a moment ago: the
 // next rule that fits may be why it failed, and is no less true meanwhile.
 func (m *Controller) statusVerdict(c *topology.Assessment, v topology.Verdict) (*topology.Assessment, topology.Verdict, string) {
-	r, ok := m.resting[restKey(v)]
+	r, ok := m.backoffs.repairs[topology.Backoff{Rule: v.Rule, Server: v.Server}]
 	if !ok || !c.Now.Before(r.until) {
 		return c, v, ""
 	}
@@ -289,9 +280,9 @@ func (m *Controller) statusVerdict(c *topology.Assessment, v topology.Verdict) (
 	if r.why != "" {
 		waiting += ". It failed with: " + r.why
 	}
-	rested := *c
-	rested.Resting = m.restingAt(c.Now)
-	if next := rested.Judge(); next.Action != topology.None {
+	without := *c
+	without.Backoffs = m.backoffs.at(c.Now)
+	if next := without.Judge(); next.Action != topology.None {
 		v = next
 	}
 	return c, v, waiting
@@ -325,10 +316,7 @@ func gather(ctx context.Context, around Environment, p journal.Product, anew boo
 // that this controller has.
 func (m *Controller) look(ctx context.Context, p journal.Product, anew bool) *topology.Assessment {
 	gathered := gather(ctx, m.env, p, anew, m.settledAt)
-	gathered.Resting = slices.DeleteFunc(m.restingAt(gathered.Now), func(key string) bool {
-		return !strings.HasPrefix(key, topology.Lasting) && !strings.HasPrefix(key, topology.Reconnected) &&
-			!strings.HasPrefix(key, topology.Tried)
-	})
+	gathered.Backoffs = m.backoffs.findingsAt(gathered.Now)
 	c := gathered.Digest()
 	m.learnHighWater(c)
 	m.noteDonor(c)
@@ -347,7 +335,7 @@ func (m *Controller) Urgent(ctx context.Context, around Environment) bool {
 		return false
 	}
 	c := gather(ctx, around, p, false, with.settledAt)
-	c.Resting = with.resting
+	c.Backoffs = with.backoffs
 	m.Measure(&c)
 	course, _ := promote.Resume(c, *p.Open, "")
 	return course != promote.GoOn && course != promote.GiveWay
@@ -426,5 +414,3 @@ func (m *Controller) event(phrase string, warn bool, fields ...any) {
 	}
 	m.say(Event{Phrase: phrase, Fields: append([]any{"product", m.product}, kept...), Warn: warn})
 }
-
-func restKey(v topology.Verdict) string { return string(v.Rule) + "/" + v.Server }

@@ -70,8 +70,8 @@ func TestARepairThatRestsHidesNothing(t *testing.T) {
 	around := &stillLife{c: c, clock: time.Now()}
 	controller := NewController("shop", around, func(Event) {})
 	around.clock = around.clock.Add(time.Minute)
-	controller.resting[restKey(topology.Verdict{Rule: "master-attached", Server: c.Chain.Master()})] = rest{until: around.Now().
-		Add(time.Second)}
+	controller.backoffs.repairs[topology.Backoff{Rule: "master-attached", Server: c.Chain.Master()}] =
+		backoff{until: around.Now().Add(time.Second)}
 	_, err := controller.Tick(t.Context())
 	require.NoError(t, err)
 	assert.EqualValues(t, "commits-stalled", controller.Status().Verdict.Rule)
@@ -92,7 +92,7 @@ func TestWhatIsUrgentIsJudgedAsTheControllerJudges(t *testing.T) {
 			Steps: []promote.Step{{Goal: "unheard-of"}, {Goal: promote.Writable}, {Goal: promote.Awake, Lenient: true}}, Commit: 1,
 			After: &around.c.Chain}
 		controller := NewController("shop", around, func(Event) {})
-		controller.guarded.Store(&guarded{nil, around.clock.Add(-time.Hour)})
+		controller.guarded.Store(&guarded{topology.Backoffs{}, around.clock.Add(-time.Hour)})
 		change(around, controller)
 		return controller.Urgent(t.Context(), around)
 	}
@@ -113,11 +113,11 @@ func TestWhatIsUrgentIsJudgedAsTheControllerJudges(t *testing.T) {
 		m.setHighWater(topology.MustGTIDSet("ffffffff-0000-4000-8000-00000000000f:1-9"))
 	}), "no server holds what the master was seen to have committed")
 	assert.False(t, urgent(lost, promote.Switchover, func(p *planned, m *Controller) {
-		var resting []string
+		var failed topology.Backoffs
 		for _, s := range p.c.Chain.Servers {
-			resting = append(resting, restKey(topology.Verdict{Rule: "ackers-lost", Server: s.Name}))
+			failed.Repairs = append(failed.Repairs, topology.Backoff{Rule: "ackers-lost", Server: s.Name})
 		}
-		m.guarded.Store(&guarded{resting, p.clock.Add(-time.Hour)})
+		m.guarded.Store(&guarded{failed, p.clock.Add(-time.Hour)})
 	}), "whoever could take over rests")
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -22,8 +21,8 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 		failed = m.failed
 	}
 	c := m.look(ctx, p, false)
-	c.Resting = m.restingAt(c.Now)
-	m.guarded.Store(&guarded{c.Resting, m.settledAt})
+	c.Backoffs = m.backoffs.at(c.Now)
+	m.guarded.Store(&guarded{c.Backoffs, m.settledAt})
 	if open.Yields() {
 		// At once, with what is known: a fresh look waits for silent watchers, and
 		// the plan is broken off meanwhile for what is more urgent.
@@ -34,7 +33,7 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 	if failed != "" {
 		c = m.look(ctx, p, true)
 		m.loseHope(c, open.Plan)
-		c.Resting = m.restingAt(c.Now)
+		c.Backoffs = m.backoffs.at(c.Now)
 		m.note(c, c.Judge(), failed) // what is true now, not what it was when the plan was made
 		switch course, why := promote.Resume(c.Case, open, failed); course {
 		case promote.GoOn:
@@ -73,9 +72,9 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 			m.event("plan finished", open.Plan.Kind.Promotes(), "kind", open.Plan.Kind, "epoch", next.Chain.Epoch, "master", next.Chain.Master())
 			m.failed, m.failedAt, m.settledAt = "", "", m.env.Now()
 			for _, step := range open.Plan.Steps { // it worked: its next failure is a first one
-				delete(m.resting, restKey(topology.Verdict{Rule: open.Plan.Rule, Server: step.Server}))
+				delete(m.backoffs.repairs, topology.Backoff{Rule: open.Plan.Rule, Server: step.Server})
 				if step.Goal == promote.Applying {
-					delete(m.resting, restKey(topology.Verdict{Rule: topology.Lasting, Server: step.Server}))
+					delete(m.backoffs.failingAppliers, step.Server)
 				}
 			}
 			return true, nil
@@ -153,7 +152,7 @@ func ToKill(server string) string { return "kill mysqld on " + server }
 // before it was that is no measure.
 func (m *Controller) promoted(plan promote.Plan) {
 	m.settledAt = m.env.Now()
-	m.guarded.Store(&guarded{m.restingAt(m.settledAt), m.settledAt})
+	m.guarded.Store(&guarded{m.backoffs.at(m.settledAt), m.settledAt})
 	if plan.Loss != nil {
 		m.setHighWater(topology.GTIDSet{}) // nor is what was lost
 	}
@@ -193,9 +192,9 @@ func (m *Controller) leave(ctx context.Context, open promote.Progress, course pr
 	default:
 		c.Abort = end
 		if !open.Plan.Kind.Promotes() {
-			m.restAfter(open.Plan, why)
+			m.backOffFailed(open.Plan, why)
 		} else if step := open.Steps()[open.Next]; step.Goal == promote.Killed {
-			m.resting[restKey(topology.Verdict{Rule: open.Plan.Rule, Server: step.Server})] = rest{until: c.At.Add(restAtMost), why: why}
+			m.backoffs.repairs[topology.Backoff{Rule: open.Plan.Rule, Server: step.Server}] = backoff{until: c.At.Add(repairBackoff.Max), why: why}
 		}
 	}
 	m.event("plan "+string(course), true, "kind", open.Plan.Kind, "epoch", open.Plan.Epoch, "why", why)
@@ -224,93 +223,8 @@ func (m *Controller) loseHope(c *topology.Assessment, plan promote.Plan) {
 		facts, _ := c.Facts(draining)
 		m.failedSince, m.drained[draining] = c.Now, facts.Executed
 	case c.Now.Sub(m.failedSince) >= heirTimeout:
-		m.resting[restKey(topology.Verdict{Rule: "target", Server: plan.Target})] = rest{until: c.Now.Add(time.Minute)}
+		m.backoffs.failedTargets[plan.Target] = backoff{until: c.Now.Add(time.Minute)}
 	}
-}
-
-const (
-	restAtFirst = time.Second
-	restAtMost  = 30 * time.Second
-	// restAsked is for what only a person can resolve: each try costs journal entries.
-	restAsked = time.Hour
-)
-
-func (m *Controller) restAfter(plan promote.Plan, why string) {
-	if len(plan.Steps) == 0 {
-		return
-	}
-	now := m.env.Now()
-	seen := map[string]bool{"": true}
-	for _, step := range plan.Steps {
-		if seen[step.Server] {
-			continue // one failure is one, however many steps the plan has for a server
-		}
-		seen[step.Server] = true
-		if step.Goal == promote.Acks && plan.Rule == topology.RuleAckersAstray { // the additional acker does not keep up
-			m.restMoreAcks(step.Server)
-		}
-		key := restKey(topology.Verdict{Rule: plan.Rule, Server: step.Server})
-		if plan.Rule == topology.RuleApplierStopped && m.resting[key].pause >= restAtMost { // for a minute by now
-			m.resting[restKey(topology.Verdict{Rule: topology.Lasting, Server: step.Server})] = rest{until: now.Add(4 * restAtMost), why: why}
-		}
-		pause := min(max(2*m.resting[key].pause, restAtFirst), restAtMost)
-		if m.asks {
-			pause = restAsked
-		}
-		m.resting[key] = rest{until: now.Add(pause), pause: pause, why: why}
-	}
-	m.asks = false
-}
-
-const (
-	raiseRestAtFirst = 5 * time.Second
-	raiseRestAtMost  = time.Minute
-)
-
-// reconnectRest is how long ackers are not reconnected again: a large transaction would never get through.
-const reconnectRest = 10 * time.Minute
-
-// trialRest is how long no other line to the master is tried after one was not faster.
-const trialRest = time.Minute
-
-// restAccepted keeps a rescue from being repeated or undone at once. It has the master keep to fewer acknowledgements for a while after a
-// rescue lowered them, for twice as long each time soon after the last.
-func (m *Controller) restAccepted(plan promote.Plan, chain topology.Chain) {
-	if plan.Rule == topology.RuleAckersStuck {
-		m.resting[restKey(topology.Verdict{Rule: topology.Reconnected, Server: chain.Master()})] = rest{until: m.env.Now().Add(reconnectRest)}
-	}
-	switch tried := restKey(topology.Verdict{Rule: topology.Tried, Server: chain.Master()}); plan.Rule {
-	case topology.RuleAckerSlow:
-		m.resting[tried] = rest{until: m.env.Now().Add(trialRest)}
-	case topology.RuleAckersLost:
-		delete(m.resting, tried)
-	}
-	lowers := slices.ContainsFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Acks && s.Need < chain.AcksNeeded() })
-	if plan.Rule == topology.RuleAckersLost && lowers {
-		m.restMoreAcks(chain.Master())
-	}
-}
-
-func (m *Controller) restMoreAcks(master string) {
-	now, key := m.env.Now(), restKey(topology.Verdict{Rule: topology.MoreAcks, Server: master})
-	last := m.resting[key]
-	pause := raiseRestAtFirst
-	if now.Sub(last.until).Abs() < raiseRestAtMost {
-		pause = retry.Backoff{First: raiseRestAtFirst, Max: raiseRestAtMost}.Next(last.pause)
-	}
-	m.resting[key] = rest{until: now.Add(pause), pause: pause}
-}
-
-// restingAt are the repairs that rest, sorted.
-func (m *Controller) restingAt(now time.Time) []string {
-	var out []string
-	for key, r := range m.resting {
-		if now.Before(r.until) {
-			out = append(out, key)
-		}
-	}
-	slices.Sort(out)
-	return out
 }
 
 // settleSessions ends the sessions of earlier leaders on every server that

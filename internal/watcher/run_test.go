@@ -28,24 +28,24 @@ func TestAfterARescueMoreAcknowledgementsAreTriedLessAndLessOften(t *testing.T) 
 	lowers := promote.Plan{Rule: "ackers-lost",
 		Steps: []promote.Step{{Goal: promote.Ackers, Need: 1}, {Goal: promote.Acks, Server: "a", Need: 1}}}
 	rests := func() (out time.Duration) {
-		for began := around.now; len(controller.restingAt(around.now)) > 0; around.now = around.now.Add(time.Second) {
-			assert.Equal(t, []string{topology.MoreAcks + "/a"}, controller.restingAt(around.now))
+		for began := around.now; len(controller.backoffs.at(around.now).AcksLowered) > 0; around.now = around.now.Add(time.Second) {
+			assert.Equal(t, topology.Backoffs{AcksLowered: []string{"a"}}, controller.backoffs.at(around.now))
 			out = around.now.Sub(began) + time.Second
 		}
 		return out
 	}
 
-	controller.restAccepted(promote.Plan{Rule: "ackers-lost", Steps: []promote.Step{{Goal: promote.Armed, Server: "d"}}}, chain)
+	controller.backOffAccepted(promote.Plan{Rule: "ackers-lost", Steps: []promote.Step{{Goal: promote.Armed, Server: "d"}}}, chain)
 	assert.Zero(t, rests(), "another server took over")
-	controller.restAccepted(promote.Plan{Rule: "ackers-astray", Steps: []promote.Step{{Goal: promote.Acks, Server: "a", Need: 3}}}, chain)
+	controller.backOffAccepted(promote.Plan{Rule: "ackers-astray", Steps: []promote.Step{{Goal: promote.Acks, Server: "a", Need: 3}}}, chain)
 	assert.Zero(t, rests(), "it was raised")
 
 	for _, want := range []time.Duration{5, 10, 20, 40, 60, 60} {
-		controller.restAccepted(lowers, chain)
+		controller.backOffAccepted(lowers, chain)
 		assert.Equal(t, want*time.Second, rests())
 	}
 	around.now = around.now.Add(10 * time.Minute)
-	controller.restAccepted(lowers, chain)
+	controller.backOffAccepted(lowers, chain)
 	assert.Equal(t, 5*time.Second, rests(), "that is long ago")
 }
 
@@ -53,10 +53,10 @@ func TestAfterARescueMoreAcknowledgementsAreTriedLessAndLessOften(t *testing.T) 
 func TestAnAckerThatDoesNotKeepUpIsNotCountedOnAgainAtOnce(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	controller := NewController("shop", &stillLife{c: c, clock: c.Now}, func(Event) {})
-	controller.restAfter(promote.Plan{Kind: promote.Reform, Rule: "ackers-astray", Steps: []promote.Step{
+	controller.backOffFailed(promote.Plan{Kind: promote.Reform, Rule: "ackers-astray", Steps: []promote.Step{
 		{Goal: promote.Acks, Server: "a", Need: 2}, {Goal: promote.Received, Server: "d", Source: "a"}}}, "transactions are still to come")
-	assert.Contains(t, controller.restingAt(c.Now), topology.MoreAcks+"/a")
-	assert.NotContains(t, controller.restingAt(c.Now.Add(2*raiseRestAtMost)), topology.MoreAcks+"/a")
+	assert.Contains(t, controller.backoffs.at(c.Now).AcksLowered, "a")
+	assert.NotContains(t, controller.backoffs.at(c.Now.Add(2*raiseAcksBackoff.Max)).AcksLowered, "a")
 }
 
 // TestAPromotionAsksBeforeItChangesAnything: who objects has it given up, and no step is tried.

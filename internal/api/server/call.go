@@ -42,10 +42,7 @@ func (c *call) product() string { return c.request.PathValue("product") }
 const maxBody = 1 << 20
 
 // decode decodes the JSON body into out and rejects unknown fields. It does nothing if the body is empty.
-func (c *call) decode(out any) error { return c.decodeUpTo(out, maxBody) }
-
-// decodeUpTo is like decode, with another size limit.
-func (c *call) decodeUpTo(out any, atMost int64) error {
+func (c *call) decode(out any, atMost int64) error {
 	decoder := json.NewDecoder(http.MaxBytesReader(c.writer, c.request.Body, atMost))
 	decoder.DisallowUnknownFields()
 	err := decoder.Decode(out)

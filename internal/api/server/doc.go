@@ -1,3 +1,3 @@
 // Package server serves the watchers' HTTP API. It checks the caller's role, redirects to the leader, decodes a request and
-// passes it to package control, which decides. routes.go lists the routes; openapi.json is generated from it and operations.go.
+// passes it to package control, which decides. routes.go lists the routes; openapi.json is generated from it.
 package server

@@ -12,10 +12,6 @@ func (h *handler) hosts(context.Context, *call) (any, error) {
 	return h.Control.Hosts(h.Certificates.contacts()), nil
 }
 
-func (h *handler) revokeToken(ctx context.Context, c *call) (any, error) {
-	return api.Ack{OK: true}, h.Control.RevokeToken(ctx, c.caller(), c.request.PathValue("id"))
-}
-
 // refresh answers an enrolled host's timer. A renewed certificate is for the key that the connection has proved.
 func (h *handler) refresh(ctx context.Context, c *call, report api.HostReport) (any, error) {
 	if c.request.TLS == nil {

@@ -15,11 +15,7 @@ import (
 // maxReport is the size limit of a web server's report.
 const maxReport = 256 << 10
 
-func (h *handler) reportFollower(_ context.Context, c *call) (any, error) {
-	var ask wire.Report
-	if err := c.decodeUpTo(&ask, maxReport); err != nil {
-		return nil, err
-	}
+func (h *handler) reportFollower(_ context.Context, c *call, ask wire.Report) (any, error) {
 	return api.Ack{OK: true}, h.Control.ReportFollower(c.caller(), followerID(c.request, ask.ID), ask)
 }
 

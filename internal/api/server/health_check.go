@@ -28,9 +28,14 @@ const (
 // healthChecks returns the routes for load balancers and schema changes. A watcher that is not the leader relays them to the leader.
 func (h *handler) healthChecks() []route {
 	return []route{
-		{"GET " + healthCheckPath + "writer", readers, here, checkTimeout, h.checkWriter},
-		{"GET " + healthCheckPath + "reader", readers, here, checkTimeout, h.checkReader},
-		{"GET " + throttlePath, readers, here, checkTimeout, h.checkThrottle},
+		{"GET " + healthCheckPath + "writer", readers, here, checkTimeout, noBody[api.InRole](h.checkWriter),
+			"Health check for load balancers: 200 if the server is the writable master, else 503."},
+		{"GET " + healthCheckPath + "reader", readers, here, checkTimeout, noBody[api.InRole](h.checkReader).with(query{
+			"lag": "how old its data may be, such as 5s", "zone": "only in this zone"}),
+			"Health check for load balancers: 200 if clients may read from the server, else 503."},
+		{"GET " + throttlePath, readers, here, checkTimeout, noBody[api.Ack](h.checkThrottle).with(query{
+			"lag": "how far a replica may be behind, 1s unless given"}),
+			"Throttle for gh-ost: 200 if the master is writable, no plan is open and no replica lags, else 503."},
 	}
 }
 

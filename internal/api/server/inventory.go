@@ -9,15 +9,7 @@ import (
 // maxInventory limits a request to change the inventory, in bytes. It fits the largest file, and the old inventory beside it.
 const maxInventory = 16 << 20
 
-func (h *handler) readInventory(_ context.Context, c *call) (any, error) {
-	return h.Control.Inventory(c.caller()), nil
-}
-
-func (h *handler) changeInventory(ctx context.Context, c *call) (any, error) {
-	var ask api.InventoryRequest
-	if err := c.decodeUpTo(&ask, maxInventory); err != nil {
-		return nil, err
-	}
+func (h *handler) changeInventory(ctx context.Context, c *call, ask api.InventoryRequest) (any, error) {
 	return h.Control.ChangeInventory(ctx, c.caller(), ask)
 }
 

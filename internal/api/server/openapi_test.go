@@ -31,42 +31,32 @@ func TestTheOpenAPIDocumentIsThatOfTheCode(t *testing.T) {
 			"renamed or given another meaning. A watcher that does not lead answers with 307 and the leader's address where the leader is needed."}}
 	bodies := openapi3gen.NewGenerator(openapi3gen.UseAllExportedFields(), openapi3gen.SchemaCustomizer(asText),
 		openapi3gen.CreateComponentSchemas(openapi3gen.ExportComponentSchemasOptions{ExportComponentSchemas: true, ExportTopLevelSchema: true}))
-	schema := func(value any) *openapi3.SchemaRef {
-		ref, err := bodies.NewSchemaRefForValue(value, doc.Components.Schemas)
+	schema := func(body reflect.Type) *openapi3.SchemaRef {
+		ref, err := bodies.NewSchemaRefForValue(reflect.Zero(body).Interface(), doc.Components.Schemas)
 		require.NoError(t, err)
 		return ref
 	}
-	refused := schema(api.Error{})
-	left := map[string]operation{}
-	for pattern, o := range operations {
-		left[pattern] = o
-	}
+	refused := schema(reflect.TypeFor[api.Error]())
 	for _, r := range (&handler{}).routes() {
-		o, known := left[r.pattern]
-		if !assert.True(t, known, "%s is not in the table of operations", r.pattern) {
-			continue
-		}
-		delete(left, r.pattern)
 		method, path, _ := strings.Cut(r.pattern, " ")
-		op := &openapi3.Operation{Summary: o.about, OperationID: operationID(method, path)}
+		op := &openapi3.Operation{Summary: r.about, OperationID: operationID(method, path)}
 		if r.who.roles != nil {
 			op.Description = "For the roles " + strings.Join(r.who.roles, ", ") + "."
 		}
 		for _, m := range placeholder.FindAllStringSubmatch(path, -1) {
 			op.AddParameter(openapi3.NewPathParameter(m[1]).WithSchema(openapi3.NewStringSchema()))
 		}
-		for _, name := range sortedKeys(o.query) {
-			op.AddParameter(openapi3.NewQueryParameter(name).WithDescription(o.query[name]).WithSchema(openapi3.NewStringSchema()))
+		for _, name := range sortedKeys(r.query) {
+			op.AddParameter(openapi3.NewQueryParameter(name).WithDescription(r.query[name]).WithSchema(openapi3.NewStringSchema()))
 		}
-		if o.in != nil {
-			op.RequestBody = &openapi3.RequestBodyRef{Value: openapi3.NewRequestBody().WithJSONSchemaRef(schema(o.in))}
+		if r.in != nil && r.in != reflect.TypeFor[struct{}]() {
+			op.RequestBody = &openapi3.RequestBodyRef{Value: openapi3.NewRequestBody().WithJSONSchemaRef(schema(r.in))}
 		}
-		op.AddResponse(200, openapi3.NewResponse().WithDescription("The answer.").WithJSONSchemaRef(schema(o.out)))
+		op.AddResponse(200, openapi3.NewResponse().WithDescription("The answer.").WithJSONSchemaRef(schema(r.out)))
 		op.AddResponse(0, openapi3.NewResponse().
 			WithDescription("Why it was not done. Nothing changed, except with the codes unknown-outcome and internal.").WithJSONSchemaRef(refused))
 		doc.AddOperation(path, method, op)
 	}
-	assert.Empty(t, left, "operations without a route")
 	doc.Components.Schemas["GTIDSet"] = openapi3.NewStringSchema().NewRef() // the generator leaves it out, for none of its members is exported
 	text, err := json.MarshalIndent(doc, "", " ")
 	require.NoError(t, err)

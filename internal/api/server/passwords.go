@@ -1,16 +1,9 @@
 package server
 
-import (
-	"context"
-	"net/http"
-)
+import "net/http"
 
 // passwordsHeader is 1 in the answers to other watchers: see KeepsPasswords.
 const passwordsHeader = "Failoverd-Passwords"
 
 // KeepsPasswords reports whether the watcher that sent header uses the passwords that products have in the journal.
 func KeepsPasswords(header http.Header) bool { return header.Get(passwordsHeader) == "1" }
-
-func (h *handler) passwords(ctx context.Context, c *call) (any, error) {
-	return h.Control.Passwords(ctx, c.product())
-}

@@ -19,16 +19,6 @@ func (h *handler) status(ctx context.Context, c *call) (any, error) {
 	return status.WithPresence(), nil
 }
 
-// explain probes a product's servers and returns the verdict, the reasons for it and the plan that would run.
-func (h *handler) explain(ctx context.Context, c *call) (any, error) {
-	return h.Control.Explain(ctx, c.product())
-}
-
-// doctor checks a product's servers against failoverd's requirements, such as MySQL settings and accounts, and returns the findings.
-func (h *handler) doctor(ctx context.Context, c *call) (any, error) {
-	return h.Control.Doctor(ctx, c.product())
-}
-
 // defaultHistoryEntries is the number of history entries returned unless the request says otherwise.
 const defaultHistoryEntries = 50
 

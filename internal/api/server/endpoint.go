@@ -1,0 +1,80 @@
+package server
+
+import (
+	"context"
+	"reflect"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control"
+)
+
+// endpoint is the handler of a route, and what the OpenAPI document says about its request and its answer.
+type endpoint struct {
+	handle handlerFunc
+	// in and out are the types of the bodies. in is nil for a route that reads none.
+	in, out reflect.Type
+	query   query
+}
+
+// query describes query parameters, by name.
+type query map[string]string
+
+func (e endpoint) with(q query) endpoint {
+	e.query = q
+	return e
+}
+
+// noBody returns the endpoint of a handler that reads no body, and answers with an Out.
+func noBody[Out any](do handlerFunc) endpoint {
+	return endpoint{handle: do, out: reflect.TypeFor[Out]()}
+}
+
+// withBody returns an endpoint that decodes the request's body and passes it to do, which answers with an Out.
+func withBody[Out, In any](do func(context.Context, *call, In) (any, error)) endpoint {
+	return withBodyUpTo[Out](maxBody, do)
+}
+
+// withBodyUpTo is like withBody, with another size limit.
+func withBodyUpTo[Out, In any](limit int64, do func(context.Context, *call, In) (any, error)) endpoint {
+	return endpoint{in: reflect.TypeFor[In](), out: reflect.TypeFor[Out](), handle: func(ctx context.Context, c *call) (any, error) {
+		var ask In
+		if err := c.decode(&ask, limit); err != nil {
+			return nil, err
+		}
+		return do(ctx, c, ask)
+	}}
+}
+
+// withClusterMethod adapts a control.Service method that takes a request, and no product name.
+func withClusterMethod[In, Out any](do func(context.Context, control.Caller, In) (Out, error)) endpoint {
+	return withBody[Out](func(ctx context.Context, c *call, ask In) (any, error) { return do(ctx, c.caller(), ask) })
+}
+
+// withProductMethod adapts a control.Service method that takes a product name and a request.
+func withProductMethod[In, Out any](do func(context.Context, control.Caller, string, In) (Out, error)) endpoint {
+	return withBody[Out](func(ctx context.Context, c *call, ask In) (any, error) { return do(ctx, c.caller(), c.product(), ask) })
+}
+
+// withAck is like withProductMethod, for a method that returns only an error.
+func withAck[In any](do func(context.Context, control.Caller, string, In) error) endpoint {
+	return withBody[api.Ack](func(ctx context.Context, c *call, ask In) (any, error) {
+		return api.Ack{OK: true}, do(ctx, c.caller(), c.product(), ask)
+	})
+}
+
+// ackFor adapts a control.Service method that takes the named part of the path, and returns only an error.
+func ackFor(part string, do func(context.Context, control.Caller, string) error) endpoint {
+	return noBody[api.Ack](func(ctx context.Context, c *call) (any, error) {
+		return api.Ack{OK: true}, do(ctx, c.caller(), c.request.PathValue(part))
+	})
+}
+
+// ofProduct adapts a control.Service method that reads something of a product.
+func ofProduct[Out any](read func(context.Context, string) (Out, error)) endpoint {
+	return noBody[Out](func(ctx context.Context, c *call) (any, error) { return read(ctx, c.product()) })
+}
+
+// ofCaller adapts a control.Service method that reads what the caller may see.
+func ofCaller[Out any](read func(control.Caller) Out) endpoint {
+	return noBody[Out](func(_ context.Context, c *call) (any, error) { return read(c.caller()), nil })
+}

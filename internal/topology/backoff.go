@@ -1,0 +1,32 @@
+package topology
+
+import "slices"
+
+// Backoffs is what the leader tried a moment ago, and does not try again until some time has passed.
+type Backoffs struct {
+	// Repairs are those that failed. Judge passes over them, so that they do not stand in the way of others.
+	Repairs []Backoff `json:"repairs,omitempty"`
+	// FailedTargets are the servers that a failover could not promote in time. Other servers are preferred.
+	FailedTargets []string `json:"failedTargets,omitempty"`
+	// AcksLowered are the masters that keep waiting for fewer acknowledgements: while the reason lasts, each try to raise the
+	// number stalls the writes again.
+	AcksLowered []string `json:"acksLowered,omitempty"`
+	// FailingAppliers are the servers whose applier has stopped again at each start for a minute. Such a server counts as lost for
+	// its seat, and no other server should replicate from it.
+	FailingAppliers []string `json:"failingAppliers,omitempty"`
+	// AckersReconnected are the masters whose ackers were reconnected.
+	AckersReconnected []string `json:"ackersReconnected,omitempty"`
+	// AckerTried are the masters at which a replica had its trial as a faster acker.
+	AckerTried []string `json:"ackerTried,omitempty"`
+}
+
+// Backoff names a rule whose repair of a server failed.
+type Backoff struct {
+	Rule   RuleName `json:"rule"`
+	Server string   `json:"server"`
+}
+
+// backsOff reports whether the rule's repair of this server failed a moment ago.
+func (p *Assessment) backsOff(rule RuleName, server string) bool {
+	return slices.Contains(p.Backoffs.Repairs, Backoff{rule, server})
+}

@@ -1,0 +1,121 @@
+package watcher
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+var (
+	repairBackoff    = retry.Backoff{First: time.Second, Max: 30 * time.Second}
+	raiseAcksBackoff = retry.Backoff{First: 5 * time.Second, Max: time.Minute}
+)
+
+const (
+	// personBackoff is for what only a person can resolve: each try costs journal entries.
+	personBackoff = time.Hour
+	// reconnectBackoff is how long ackers are not reconnected again: a large transaction would never get through.
+	reconnectBackoff = 10 * time.Minute
+	// trialBackoff is how long no other line to the master is tried after one was not faster.
+	trialBackoff = time.Minute
+)
+
+// backoff keeps something from being tried over and over.
+type backoff struct {
+	until time.Time
+	pause time.Duration
+	why   string // what failed
+}
+
+// backoffs has the times behind the fields of topology.Backoffs.
+type backoffs struct {
+	repairs map[topology.Backoff]backoff
+	// These are by server.
+	failedTargets, acksLowered, failingAppliers, ackersReconnected, ackerTried map[string]backoff
+}
+
+func newBackoffs() backoffs {
+	return backoffs{map[topology.Backoff]backoff{},
+		map[string]backoff{}, map[string]backoff{}, map[string]backoff{}, map[string]backoff{}, map[string]backoff{}}
+}
+
+// at returns all backoffs that are in force.
+func (b backoffs) at(now time.Time) topology.Backoffs {
+	all := b.findingsAt(now)
+	all.Repairs, all.FailedTargets, all.AcksLowered = inForce(b.repairs, now), inForce(b.failedTargets, now), inForce(b.acksLowered, now)
+	return all
+}
+
+// findingsAt returns only the backoffs that say something about the servers. A verdict made with these still names a fault whose
+// repair has to wait.
+func (b backoffs) findingsAt(now time.Time) topology.Backoffs {
+	return topology.Backoffs{FailingAppliers: inForce(b.failingAppliers, now), AckersReconnected: inForce(b.ackersReconnected, now),
+		AckerTried: inForce(b.ackerTried, now)}
+}
+
+// inForce returns the keys whose backoff has not ended, in no order.
+func inForce[K comparable](all map[K]backoff, now time.Time) (keys []K) {
+	for key, b := range all {
+		if now.Before(b.until) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// backOffFailed delays the next try of a plan that failed, for twice as long each time.
+func (m *Controller) backOffFailed(plan promote.Plan, why string) {
+	if len(plan.Steps) == 0 {
+		return
+	}
+	now := m.env.Now()
+	seen := map[string]bool{"": true}
+	for _, step := range plan.Steps {
+		if seen[step.Server] {
+			continue // one failure is one, however many steps the plan has for a server
+		}
+		seen[step.Server] = true
+		if step.Goal == promote.Acks && plan.Rule == topology.RuleAckersAstray { // the additional acker does not keep up
+			m.backOffRaisingAcks(step.Server)
+		}
+		repair := topology.Backoff{Rule: plan.Rule, Server: step.Server}
+		last := m.backoffs.repairs[repair]
+		if plan.Rule == topology.RuleApplierStopped && last.pause >= repairBackoff.Max { // for a minute by now
+			m.backoffs.failingAppliers[step.Server] = backoff{until: now.Add(4 * repairBackoff.Max)}
+		}
+		pause := repairBackoff.Next(last.pause)
+		if m.asks {
+			pause = personBackoff
+		}
+		m.backoffs.repairs[repair] = backoff{until: now.Add(pause), pause: pause, why: why}
+	}
+	m.asks = false
+}
+
+// backOffAccepted keeps a rescue from being repeated or undone at once.
+func (m *Controller) backOffAccepted(plan promote.Plan, chain topology.Chain) {
+	switch master := chain.Master(); plan.Rule {
+	case topology.RuleAckersStuck:
+		m.backoffs.ackersReconnected[master] = backoff{until: m.env.Now().Add(reconnectBackoff)}
+	case topology.RuleAckerSlow:
+		m.backoffs.ackerTried[master] = backoff{until: m.env.Now().Add(trialBackoff)}
+	case topology.RuleAckersLost:
+		delete(m.backoffs.ackerTried, master)
+		if slices.ContainsFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Acks && s.Need < chain.AcksNeeded() }) {
+			m.backOffRaisingAcks(master)
+		}
+	}
+}
+
+// backOffRaisingAcks has the master keep to fewer acknowledgements for a while, for twice as long each time soon after the last.
+func (m *Controller) backOffRaisingAcks(master string) {
+	now, last := m.env.Now(), m.backoffs.acksLowered[master]
+	pause := raiseAcksBackoff.First
+	if now.Sub(last.until).Abs() < raiseAcksBackoff.Max {
+		pause = raiseAcksBackoff.Next(last.pause)
+	}
+	m.backoffs.acksLowered[master] = backoff{until: now.Add(pause), pause: pause}
+}
