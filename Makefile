@@ -26,6 +26,9 @@ TOOL     := $(GO) tool -modfile=.ci/tools.mod
 # What needs no race detector is compiled as the program is shipped, so that it shares the program's build cache.
 SHIPPED := CGO_ENABLED=0 GOFLAGS='$(shell $(GO) env GOFLAGS) -trimpath'
 
+# With a directory in FAILOVERD_COVER, the program counts which statements run. See .ci/cover.
+COVERED := -tags cover -cover -covermode=atomic -coverpkg=./cmd/...,./internal/...
+
 # gotestsum prints a line for each package, and at the end what was skipped, what failed, the counts and the time.
 TESTS := GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-hide-empty-pkg --raw-command -- .ci/test
 
@@ -33,29 +36,23 @@ TESTS := GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-h
 # documents, sets of GTIDs in a word, and the formats that keep secrets out of whatever prints them.
 FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|MustGTIDSet|GTIDSpan|Options\.(Go)?String)$$
 
-.PHONY: help build demo test test-short test-all lint check clean screenshots release check-package
-.PHONY: test-series test-versions test-requirements test-cases test-undo test-waits test-rolling test-hosts test-haproxy test-server-page
-.PHONY: test-differential test-limits test-alertmanager upgrade mutants sim sim-day faults soak cover
-.PHONY: bench figures bench-load bench-followers bench-scale bench-snapshot bench-sinks bench-proxy bench-clients
+.PHONY: help build demo test lint check test-all test-long test-hosts upgrade cover sim faults soak bench release screenshots clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "%s%s\n", n++ ? "\n" : "", substr($$0, 5)} \
-		/^[a-z -]+:.*## / {printf "  make %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+		/^[a-z -]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 ##@ Every day
 
 build: ## build bin/failoverd
-	$(SHIPPED) $(GO) build -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/failoverd
+	$(SHIPPED) $(GO) build $(if $(FAILOVERD_COVER),$(COVERED)) -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/failoverd
 
 demo: build ## a whole deployment on this machine, to break (fetches MySQL on the first run)
 	@bin/failoverd demo
 
-test: check ## format, vet, unit tests, and failovers and restores on real MySQL: under 10 minutes
+test: check ## format, vet, unit tests, and a failover and a restore on real MySQL
 	@[ -n '$(RACE)' ] || echo 'no C compiler: without the race detector'
 	@$(TESTS) quick
-
-test-short: ## only the tests that need no MySQL, without the race detector
-	$(GO) test -short $$($(GO) list ./... | grep -v '/testenv$$')
 
 lint: ## staticcheck, and code that nothing or only tests use
 	$(SHIPPED) $(TOOL) staticcheck ./...
@@ -71,58 +68,24 @@ check:
 
 ##@ Longer tests
 
-test-all: ## the tests that "make test" leaves out, and 10,000 simulated worlds; CI runs both
-	@$(TESTS) slow
+test-all: ## what "make test" leaves out, MySQL 8.0 and 8.4, 10,000 simulated worlds, three mutants (needs micromamba)
+	@$(TESTS) all
 
-test-series: ## failovers, restores and the differential test on MySQL 8.4, and a part on 8.0; CI runs it (needs micromamba)
-	@$(TESTS) series
-
-test-versions: ## the tests that depend on the MySQL version, with 8.0 and 8.4 or each of MYSQLD="path path"
-	@.ci/versions $(MYSQLD)
-
-test-cases: ## known ways to lose writes or to stall, on real servers, the slow ones too
-	$(GO) test ./testenv/e2e/protected -count=1 -timeout 30m -slow
-
-test-undo: ## restores of single tables, a database and a staging server, each with a server of its own
-	$(GO) test ./testenv/e2e/backup -count=1 -timeout 30m -run TestPartsAndStagingServers -undo
-
-test-differential: SEEDS = 10
-test-differential: ## restores of random schemas and writes, compared by mysqldump: SEEDS=n from seed FIRST=k on
-	$(GO) test ./testenv/e2e/differential -count=1 -timeout 24h -v -seeds=$(SEEDS) -first=$(FIRST)
-
-test-waits: ## every command against a frozen watcher, store or server, with the real limits
-	$(GO) test ./cmd/failoverd -count=1 -v -run FrozenPeerWithoutEnd -real-limits
-
-test-server-page: ## the panel's page of a server on a real deployment; its pictures go into bin
-	@mkdir -p bin
-	$(GO) test ./testenv/e2e/operator -count=1 -run ServersPageOnRealServers -server-page $(CURDIR)/bin
-
-test-rolling: ## a rolling restart of real servers under writes, with a stop, a resume and a change of leader
-	$(GO) test ./testenv/e2e/upgrade -count=1 -run RollingRestart -rolling
-
-test-haproxy: ## switchovers of real servers under clients of a real HAProxy
-	$(GO) test ./testenv/e2e/follow -count=1 -v -run HAProxy -haproxy-switchovers 10
-
-test-limits: ## YAML files at and past the limits, through every command that reads one, under a cap of 256 MB
-	$(GO) test ./cmd/failoverd -count=1 -v -run 'Oversized|LargestInventory' -all-limits
-
-test-alertmanager: ## notifications through a real Alertmanager with default settings, also across its restart (11 minutes)
-	$(GO) test ./internal/notify -count=1 -timeout 20m -parallel 8 -v -run RealAlertmanager -alertmanager
+test-long: ## the slow cases, full sizes, upgrades and all mutants (hours; needs root and micromamba); RUN=expression chooses
+	@$(TESTS) long '$(value RUN)'
 
 test-hosts: ## four Debian hosts under systemd, from getting started to power loss (needs root); ONLY=expression
 	$(SHIPPED) $(GO) test ./testenv/hosts -run '^TestScenarios$$' -count=1 -timeout 3h -v -hosts -only '$(value ONLY)'
 
-test-requirements: ## break each requirement at a real candidate, then kill the master; ONLY=expression
-	$(GO) test ./testenv/soak -run '^TestABrokenRequirementLosesNothing$$' -count=1 -timeout 2h -v -requirements '$(or $(value ONLY),.)'
-
 upgrade: ## upgrade each released version to this one under load, with failovers on the way
-	$(GO) test ./testenv/e2e/upgrade -run '^TestAReleasedInstallationIsUpgradedUnderLoad$$' -count=1 -timeout 30m -v -upgrade
+	@$(TESTS) long TestAReleasedInstallationIsUpgradedUnderLoad
+
+cover: LAYERS = test test-all test-long test-hosts
+cover: ## coverage of the product by LAYERS=targets, the built program included; lists the functions that never ran
+	@.ci/cover $(LAYERS)
 
 sim: ## simulate SEEDS=n worlds from seed FIRST=k on, on all cores; MODE=liveness breaks something for ever
 	$(GO) test ./internal/test/sim -run '^TestSeeds$$' -count=1 -timeout 24h -v -seeds=$(SEEDS) -first=$(FIRST) -mode=$(MODE)
-
-sim-day: ## a quiet day of 1,000 chains: no failover may happen
-	$(GO) test ./internal/test/sim -run QuietDay -count=1 -timeout 24h -v -day-chains=1000 -day=24h
 
 faults: RUNS = 71
 faults: build ## RUNS=n faults under load on real servers; ONLY= and SEED= choose, DIR= keeps and resumes
@@ -131,13 +94,6 @@ faults: build ## RUNS=n faults under load on real servers; ONLY= and SEED= choos
 soak: FOR = 10m
 soak: build ## random faults and operations on real servers; FOR=10m, SEED=1,2, FIRST=, ONLY=, PLAY=, DIR=
 	@$(GO) run ./testenv/soak/run -seeds $(SEED) -for $(FOR) -first $(FIRST) -only '$(value ONLY)' -play '$(PLAY)' -dir '$(DIR)'
-
-mutants: ## plant each deliberate defect and see that something notices; ONLY=expression chooses
-	$(GO) test ./internal/test/mutants -run '^TestEveryMutantDies$$' -count=1 -timeout 3h -v -hunt -only '$(ONLY)'
-
-cover: ## coverage of internal/ by the tests that need no MySQL
-	$(GO) test -short -coverpkg=./internal/... -coverprofile=coverage.out ./internal/... | grep -v 'no test files'
-	@$(GO) tool cover -func=coverage.out | tail -n 1
 
 ##@ Benchmarks (leave the machine alone meanwhile)
 
@@ -175,9 +131,6 @@ bench-clients: build ## what SWITCHOVERS=n and KILLS=n cost the proxy's clients 
 
 release: ## packages, tarballs, checksums and bills of materials of VERSION=1.2.3, built twice, into dist/
 	packaging/release '$(VERSION)' dist
-
-check-package: ## the package, the Ansible role and the Puppet module in new Debian roots (needs root; fetches 200 MB)
-	$(GO) test ./packaging -run 'InACleanRoot$$' -count=1 -timeout 30m -v -root
 
 screenshots: ## pictures of the control panel for the manual, into docs/images
 	@mkdir -p docs/images

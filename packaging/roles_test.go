@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/testenv"
 )
 
 // byAnsible is a machine that is everything at once, in a root without systemd.
@@ -96,9 +98,7 @@ func withoutGuard(t *testing.T, d debian, apply string) {
 }
 
 func TestAnsibleAndPuppetInACleanRoot(t *testing.T) {
-	if !*withRoot {
-		t.Skip("make check-package does this")
-	}
+	testenv.Long(t)
 	require.Zero(t, os.Geteuid(), "only root can install packages, even in a directory")
 	d := newDebian(t, "ansible-core", "python3-cffi-backend", "python3-apt", "puppet-agent")
 	deb := one(t, build(t, "1.0.0")+"/*.deb")

@@ -3,7 +3,6 @@ package packaging
 import (
 	"context"
 	"crypto/sha256"
-	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -19,8 +18,6 @@ import (
 
 	"github.com/failoverd/failoverd/testenv"
 )
-
-var withRoot = flag.Bool("root", false, "install the package in a new Debian root; needs root rights and fetches 100 MB")
 
 // debian is a system in a directory. What runs there has its own mounts, processes and network, which end with it.
 type debian struct{ dir string }
@@ -139,9 +136,7 @@ as_service() { setpriv --reuid failoverd --regid failoverd --clear-groups -- "$@
 `
 
 func TestInACleanRoot(t *testing.T) {
-	if !*withRoot {
-		t.Skip("make check-package does this")
-	}
+	testenv.Long(t)
 	require.Zero(t, os.Geteuid(), "only root can install packages, even in a directory")
 	d := newDebian(t, "systemd-sysv", "dbus")
 	install := func(version string) {

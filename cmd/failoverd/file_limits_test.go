@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -24,9 +23,8 @@ import (
 	"github.com/failoverd/failoverd/internal/inventory"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/testenv"
 )
-
-var allLimits = flag.Bool("all-limits", false, "give every oversized file to every reader, and log time and memory")
 
 // fileReaders are command lines that read FILE. POST stands for the route of the inventory.
 var fileReaders = []string{"POST", "apply --dry-run -f FILE", "serve --check -c FILE", "backup run --check -c FILE",
@@ -107,13 +105,13 @@ func TestOversizedFilesAreRefusedUnderACap(t *testing.T) {
 	}
 	t.Parallel()
 	for i, file := range oversizedFiles() {
-		if file.large && !*allLimits {
+		if file.large && !testenv.IsLong() {
 			continue
 		}
 		path := filepath.Join(t.TempDir(), "big.yaml")
 		require.NoError(t, os.WriteFile(path, []byte(file.text()), 0o600))
 		readers := fileReaders[i%len(fileReaders):][:1]
-		if *allLimits {
+		if testenv.IsLong() {
 			readers = fileReaders
 		}
 		for _, reader := range readers {
@@ -121,7 +119,7 @@ func TestOversizedFilesAreRefusedUnderACap(t *testing.T) {
 		}
 	}
 	for _, reader := range append(slices.Clone(fileReaders[1:]), "apply -f -") {
-		if *allLimits || strings.HasPrefix(reader, "apply") {
+		if testenv.IsLong() || strings.HasPrefix(reader, "apply") {
 			refusedUnderCap(t, "endless", reader, "/dev/zero", "longer than 8 MiB")
 		}
 	}
@@ -164,9 +162,7 @@ func postInventory(t *testing.T, path string) {
 }
 
 func TestTheLargestInventoryThatCanBePublishedIsRead(t *testing.T) {
-	if !*allLimits {
-		t.Skip("needs -all-limits: make test-limits")
-	}
+	testenv.Long(t)
 	chains, err := inventory.Parse("one", []byte(`products: {p: {ackers: [candidate, slave, dump], syncRelayLog: true,
   rebuild: never, maxLoss: 2m, maxApplyLag: 2s, aloneAfter: 20s, deadAfter: 4s, linkDeadAfter: 3s, killAfter: 1s, holdDown: 1m,
   probeEvery: 500ms, writeProbe: 1s, hangAfter: 5s, verifyEvery: 7d, servers: [

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"flag"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -23,9 +22,8 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/released"
 	"github.com/failoverd/failoverd/internal/verify"
+	"github.com/failoverd/failoverd/testenv"
 )
-
-var realLimits = flag.Bool("real-limits", false, "wait for frozen peers as long as the program does, and for frozen stores too")
 
 // peer is what a command waits for.
 type peer int
@@ -151,7 +149,7 @@ func meetFrozen(t *testing.T, name string, w wait, interrupt bool) (code int, sa
 			}
 			cancel()
 		}()
-	} else if !*realLimits {
+	} else if !testenv.IsLong() {
 		limit, s.hurry, s.retryFor = time.Minute, 60, time.Millisecond
 	}
 	ended := make(chan int, 1)
@@ -199,7 +197,7 @@ func TestNoCommandWaitsForAFrozenPeerWithoutEnd(t *testing.T) {
 				assert.True(t, code != exitUsage || w.peer == onPipe, "the row of %s is wrong: %s", name, said)
 				assert.NotEqual(t, exitDone, code, "Ctrl-C at %s %s: %s", name, w.args, said)
 			})
-			if w.peer == onStore && !*realLimits {
+			if w.peer == onStore && !testenv.IsLong() {
 				continue
 			}
 			all.Go(func() {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -26,8 +25,6 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/testenv"
 )
-
-var withAlertmanager = flag.Bool("alertmanager", false, "send notifications through a real Alertmanager; takes 11 minutes")
 
 // alerting is an Alertmanager with default settings, its receiver, and watchers that send to it.
 type alerting struct {
@@ -131,9 +128,7 @@ var throughAlertmanager = map[string]func(*alerting){
 }
 
 func TestThroughARealAlertmanager(t *testing.T) {
-	if !*withAlertmanager {
-		t.Skip("takes 11 minutes: make test-alertmanager")
-	}
+	testenv.Long(t)
 	tools, err := testenv.FindTools(t.Context(), "alertmanager", func(s string) { t.Log(s) }, "prometheus-alertmanager")
 	require.NoError(t, err)
 	path := uninstalled(t, tools)

@@ -2,7 +2,6 @@ package rewind
 
 import (
 	"database/sql"
-	"flag"
 	"fmt"
 	"io/fs"
 	"path/filepath"
@@ -17,8 +16,6 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-var everyKind = flag.Bool("every-kind", false, "try every statement of every kind, with a kill for each that cannot wait beside others")
-
 // TestEveryKindIsRolledBack is generated from the allow list. Statements wait for an acknowledgement, the server is killed,
 // and its log is cut. Then definitions, rows and files are as before, and each statement can be repeated.
 func TestEveryKindIsRolledBack(t *testing.T) {
@@ -30,7 +27,7 @@ func TestEveryKindIsRolledBack(t *testing.T) {
 		for j, x := range trials[k.name] {
 			a := attempt{trial: x, kind: k.name, database: fmt.Sprintf("try_%d_%d", i, j)}
 			switch {
-			case x.not&on != 0, j > 0 && !*everyKind:
+			case x.not&on != 0, j > 0 && !testenv.IsLong():
 			case k.on&on == 0:
 				never = append(never, a)
 			case x.last:
@@ -44,7 +41,7 @@ func TestEveryKindIsRolledBack(t *testing.T) {
 		never = append(never, attempt{trial: x, database: fmt.Sprintf("never_%d", i)})
 	}
 	rounds := [][]attempt{nil}
-	if *everyKind {
+	if testenv.IsLong() {
 		rounds = make([][]attempt, len(last))
 	}
 	for i, a := range together {

@@ -36,7 +36,12 @@ func RaceProgram(t *testing.T) string {
 }
 
 var (
-	buildShipped  = sync.OnceValues(func() (string, error) { return build("shipped", "CGO_ENABLED=0", "-trimpath") })
+	buildShipped = sync.OnceValues(func() (string, error) {
+		if os.Getenv("FAILOVERD_COVER") != "" {
+			return build("cover", "CGO_ENABLED=0", "-trimpath", "-tags=cover", "-cover", "-covermode=atomic", "-coverpkg=./cmd/...,./internal/...")
+		}
+		return build("shipped", "CGO_ENABLED=0", "-trimpath")
+	})
 	buildWithRace = sync.OnceValues(func() (string, error) { return build("race", "CGO_ENABLED=1", "-race") })
 )
 
@@ -54,7 +59,7 @@ func moduleRoot() (string, error) {
 }
 
 // build brings bin/e2e/VARIANT/failoverd up to date. All test packages share that file, so only the first one links it.
-func build(variant, env, flag string) (string, error) {
+func build(variant, env string, flags ...string) (string, error) {
 	if rootErr != nil {
 		return "", rootErr
 	}
@@ -73,7 +78,7 @@ func build(variant, env, flag string) (string, error) {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return "", fmt.Errorf("lock %s: %w", lock.Name(), err)
 	}
-	cmd := exec.Command("go", "build", flag, "-buildvcs=false", "-o", path, "./cmd/failoverd")
+	cmd := exec.Command("go", slices.Concat([]string{"build"}, flags, []string{"-buildvcs=false", "-o", path, "./cmd/failoverd"})...)
 	cmd.Dir, cmd.Env = root, append(os.Environ(), env)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build failoverd: %w: %s", err, out)

@@ -15,11 +15,14 @@ mount -t tmpfs tmpfs /run
 cd "$dir/$name"
 # MySQL renames directories after a clone.
 mount -t overlay overlay -o "redirect_dir=on,lowerdir=$root/$name:$root/base,upperdir=changes,workdir=work" root
+# For "make cover". Even a service with ProtectSystem=strict may write below /dev/shm.
+cover=()
+[[ -z ${FAILOVERD_COVER:-} ]] || cover=(--bind="$FAILOVERD_COVER:/dev/shm/cover" systemd.setenv=GOCOVERDIR=/dev/shm/cover)
 status=133 # is how systemd-nspawn reports a reboot
 while ((status == 133)); do
   find /sys/fs/cgroup -mindepth 1 -depth -type d -delete
   status=0
   env -i LD_LIBRARY_PATH="$libraries" SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 "$nspawn" --directory=root --machine="$name" --boot \
     --register=no --keep-unit --console=pipe --link-journal=no --resolv-conf=off --timezone=off \
-    --uuid="0000000000004000800000000000000${name#db}" --bind="$dir/share:/mnt" </dev/null || status=$?
+    --uuid="0000000000004000800000000000000${name#db}" --bind="$dir/share:/mnt" "${cover[@]}" </dev/null || status=$?
 done

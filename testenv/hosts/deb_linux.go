@@ -84,6 +84,7 @@ func fingerprint(ctx context.Context, top string) (string, error) {
 		return "", fmt.Errorf("list the files of %s: %w", top, err)
 	}
 	sum := sha256.New()
+	fmt.Fprint(sum, os.Getenv("FAILOVERD_COVER") != "")
 	for name := range strings.SplitSeq(string(out), "\x00") {
 		if text, err := os.ReadFile(filepath.Join(top, name)); err == nil { // git lists deleted files too
 			fmt.Fprintf(sum, "%s %d %s", name, len(text), text)

@@ -51,7 +51,7 @@ func (h *Host) Shell(script string) ([]string, error) {
 		"sh", filepath.Join(h.cgroup(), "payload/shell"),
 		"nsenter", "--all", "--target", pid, "env", "--ignore-environment", "--chdir=/root", "HOME=/root", "USER=root", "SHELL=/bin/bash",
 		"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive",
-		"AWS_EC2_METADATA_DISABLED=true", "bash", "-e", "-o", "pipefail", "-c", script}, nil
+		"AWS_EC2_METADATA_DISABLED=true", "GOCOVERDIR=/dev/shm/cover", "bash", "-e", "-o", "pipefail", "-c", script}, nil
 }
 
 // Command prepares a script to run on the host. It is killed with its children when ctx ends.

@@ -3,10 +3,8 @@ package soak
 import (
 	"context"
 	"errors"
-	"flag"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,10 +18,8 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-var (
-	chosen = flag.String("requirements", "^(binlog-error-action|sync-relay-log)$", "an expression for the requirements to break")
-	binary = flag.String("binary", "", "the failoverd program; it is built when empty")
-)
+// usualBreaches are tried by "make test-all". "make test-long" tries all.
+var usualBreaches = []string{"binlog-error-action", "sync-relay-log"}
 
 // bearsOnSafety leaves out the requirement that only a second series of MySQL breaks: testenv/e2e/upgrade does that.
 func bearsOnSafety(row topology.Requirement) bool {
@@ -50,14 +46,13 @@ func TestABrokenRequirementLosesNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real MySQL servers")
 	}
-	only, err := regexp.Compile(*chosen)
-	require.NoError(t, err)
-	ctx, program := t.Context(), built(t)
+	ctx, program := t.Context(), e2e.Program(t)
 	var d *deployment
+	var err error
 	defer func() { assert.NoError(t, d.close()) }()
 	for _, row := range topology.Requirements {
 		for _, b := range breachesOf(row) {
-			if !bearsOnSafety(row) || !only.MatchString(b.name) {
+			if !bearsOnSafety(row) || !testenv.IsLong() && !slices.Contains(usualBreaches, b.name) {
 				continue
 			}
 			if d == nil {
@@ -100,11 +95,4 @@ func breakAndKill(t *testing.T, r *round, row topology.Requirement) {
 	assert.Zero(t, r.Lost)
 	assert.NotZero(t, r.Acked)
 	t.Logf("%d writes, %d promotions", r.Acked, r.Promotions)
-}
-
-func built(t *testing.T) string {
-	if *binary != "" {
-		return *binary
-	}
-	return e2e.Program(t)
 }

@@ -2,7 +2,6 @@ package dump
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -16,9 +15,8 @@ import (
 
 	"github.com/failoverd/failoverd/internal/backup"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/testenv"
 )
-
-var fullRetention = flag.Bool("full-retention", false, "measure the upkeep of 263 snapshots of 5,000 tables, not of 40 of 1,000")
 
 // storeManyTables stores a full snapshot of so many tables with one chunk each. The chunks themselves are not real.
 func storeManyTables(t *testing.T, d *snapshot.Repository, at time.Time, tables int) {
@@ -77,7 +75,7 @@ func liveHeap() int64 {
 
 func TestTheUpkeepOfStoresKeepsNothingOfEachTable(t *testing.T) {
 	snapshots, tables := 40, 1000
-	if *fullRetention {
+	if testenv.IsLong() {
 		snapshots, tables = 263, 5000
 	}
 	ctx := t.Context()
@@ -111,7 +109,7 @@ func TestTheUpkeepOfStoresKeepsNothingOfEachTable(t *testing.T) {
 		began := time.Now()
 		peak := peakMemory(step.work)
 		t.Logf("%s, %d snapshots of %d tables: peak %d MiB, %.1f s", step.name, snapshots, tables, peak>>20, time.Since(began).Seconds())
-		if *fullRetention { // else the peak is that of other tests
+		if testenv.IsLong() { // else the peak is that of other tests
 			assert.Less(t, peak, uint64(128<<20), "half of the unit's GOMEMLIMIT")
 		}
 	}

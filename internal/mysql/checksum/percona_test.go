@@ -3,7 +3,9 @@ package checksum
 import (
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,9 +17,15 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-// Both tools look at the same damage, under writes. It needs pt-table-checksum of Percona Toolkit.
+// Both tools look at the same damage, under writes.
 func TestAgainstPtTableChecksum(t *testing.T) {
-	onRequest(t)
+	testenv.Long(t)
+	tools, err := testenv.FindTools(t.Context(), "percona-toolkit", nil, "percona-toolkit")
+	require.NoError(t, err)
+	program, err := tools.Path("pt-table-checksum")
+	require.NoError(t, err)
+	modules, err := filepath.Glob(tools.Root + "/usr/lib/*/perl5/*")
+	require.NoError(t, err)
 	l := newLab(t)
 	damages := append([]string{"id = 2"}, subtleChanges...)
 	l.everywhere("CREATE USER pt IDENTIFIED BY 'secret'", "GRANT ALL ON *.* TO pt",
@@ -50,10 +58,12 @@ func TestAgainstPtTableChecksum(t *testing.T) {
 	}
 
 	began = time.Now()
-	out, err := exec.CommandContext(t.Context(), "pt-table-checksum", "--no-version-check", "--recursion-method=none", "--databases=v",
+	percona := exec.CommandContext(t.Context(), program, "--no-version-check", "--recursion-method=none", "--databases=v",
 		"--replicate=v.checksums", "--no-check-binlog-format", "--chunk-size=10000",
 		"--set-vars=explain_format=TRADITIONAL", // else it finds no estimate of rows, and makes one chunk
-		fmt.Sprintf("h=%s,P=%d,u=pt,p=secret", l.master.Host, l.master.Port)).CombinedOutput()
+		fmt.Sprintf("h=%s,P=%d,u=pt,p=secret", l.master.Host, l.master.Port))
+	percona.Env = append(tools.Env, "PERL5LIB="+strings.Join(append(modules, tools.Root+"/usr/share/perl5"), ":"))
+	out, err := percona.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	t.Log("pt-table-checksum took", time.Since(began))
 	l.everywhere("DROP USER pt")

@@ -47,12 +47,6 @@ func newLab(t *testing.T) lab {
 	return l
 }
 
-func onRequest(t *testing.T) {
-	if os.Getenv("FAILOVERD_VERIFY") == "" {
-		t.Skip("runs with FAILOVERD_VERIFY=1")
-	}
-}
-
 // at runs statements in a session of their own.
 func (l lab) at(s *testenv.Server, statements ...string) {
 	l.Helper()

@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/verify"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/horrors"
 )
 
@@ -116,7 +117,7 @@ func TestAnAccountThatCannotReadEverythingIsRefused(t *testing.T) {
 }
 
 func TestTheHorrorsAreEqual(t *testing.T) {
-	onRequest(t)
+	testenv.Long(t)
 	l := newLab(t)
 	require.NoError(t, horrors.Load(t.Context(), l.master))
 	assert.Equal(t, journal.ComparedReplica{Server: "last", Result: journal.DataEqual}, l.compare())

@@ -2,20 +2,17 @@ package mutants
 
 import (
 	"context"
-	"flag"
-	"os"
-	"regexp"
+	"crypto/sha256"
+	"math/rand/v2"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-)
 
-var (
-	hunt = flag.Bool("hunt", false, "hunt all mutants")
-	only = flag.String("only", "", "the names of the mutants to hunt, a regular expression")
+	"github.com/failoverd/failoverd/testenv"
 )
 
 const root = "../../.."
@@ -33,19 +30,19 @@ func TestMutantsHaveTheirPlace(t *testing.T) {
 	assert.GreaterOrEqual(t, len(All), 25)
 }
 
-// TestEveryMutantDies hunts them one after the other; each builds what it changed.
+// TestEveryMutantDies plants them one after the other: all under "make test-long", else three that the commit chooses.
 // A command counts only if it passes without the defect.
 func TestEveryMutantDies(t *testing.T) {
-	if !*hunt && os.Getenv("FAILOVERD_MUTANTS") == "" {
-		t.Skip("\"make mutants\" hunts them")
+	if testing.Short() {
+		t.Skip("runs the go command")
 	}
-	wanted, err := regexp.Compile(*only)
-	require.NoError(t, err)
+	planted := All
+	if !testenv.IsLong() {
+		planted = chosenByCommit(t, 3)
+	}
+	t.Setenv("FAILOVERD_LONG", "") // the usual tests must notice
 	sound := map[string]bool{}
-	for _, m := range All {
-		if !wanted.MatchString(m.Name) {
-			continue
-		}
+	for _, m := range planted {
 		t.Run(m.Name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 			defer cancel()
@@ -58,6 +55,18 @@ func TestEveryMutantDies(t *testing.T) {
 			t.Log(death.By)
 		})
 	}
+}
+
+// chosenByCommit draws mutants from the hash of HEAD: each commit tries others, and a repeated run the same.
+func chosenByCommit(t *testing.T, count int) (chosen []Mutant) {
+	commit, err := exec.CommandContext(t.Context(), "git", "rev-parse", "HEAD").Output()
+	if err != nil {
+		t.Skip("this is no git clone: ", err)
+	}
+	for _, i := range rand.New(rand.NewChaCha8(sha256.Sum256(commit))).Perm(len(All))[:count] {
+		chosen = append(chosen, All[i])
+	}
+	return chosen
 }
 
 func TestAMutantWithoutItsPlaceIsAnError(t *testing.T) {

@@ -4,10 +4,8 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"runtime"
 	"runtime/debug"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -18,7 +16,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("first", 1, "the first seed of TestSeeds")
-	seedCount = flag.Int("seeds", seedsByDefault(), "how many seeds TestSeeds plays")
+	seedCount = flag.Int("seeds", 500, "how many seeds TestSeeds plays")
 	broken    = flag.String("break", "", "a protection to leave out")
 	mode      = flag.String("mode", string(Safety), "what TestSeeds is about: safety or liveness")
 	policyOf  = flag.String("policy", "", "the policy of TestSeeds, instead of those that the seed draws")
@@ -28,14 +26,6 @@ var (
 	trialEvery = flag.Uint64("trials", 5, "one in so many worlds of TestSeeds ends with a trial of its status; 0 for none")
 	stateList  = flag.String("states", "", "the states of those trials, joined by \" + \", instead of those that the seed draws")
 )
-
-// seedsByDefault is FAILOVERD_SIM_SEEDS, or a number that takes seconds.
-func seedsByDefault() int {
-	if n, err := strconv.Atoi(os.Getenv("FAILOVERD_SIM_SEEDS")); err == nil {
-		return n
-	}
-	return 500
-}
 
 // hasTrial has dice of its own: the remainders of a seed choose other things.
 func hasTrial(seed uint64) bool {

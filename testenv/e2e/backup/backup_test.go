@@ -96,7 +96,11 @@ func TestCopiesComeBackFromTheStore(t *testing.T) {
 	fillBulk(t, s)
 	t.Run("a drill passes and is in the history", func(t *testing.T) { drilled(t, s) })
 	t.Run("a destroyed table comes back by the run book", func(t *testing.T) { undone(t, s) })
-	t.Run("a kill leaves no half snapshot", func(t *testing.T) { killed9(t, s, strict) })
+	kills := 3
+	if testenv.IsLong() {
+		kills = 20
+	}
+	t.Run("a kill leaves no half snapshot", func(t *testing.T) { killed9(t, s, strict, kills) })
 	t.Run("a failover leaves a history that survived", func(t *testing.T) { failedOver(t, s) })
 	t.Run("everything gone comes back", func(t *testing.T) { everythingGone(t, s, strict) })
 }

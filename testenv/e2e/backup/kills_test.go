@@ -136,7 +136,7 @@ type killing struct {
 	whole  map[string]bool
 }
 
-func killed9(t *testing.T, s *stage.Stage, strict *testenv.StrictS3) {
+func killed9(t *testing.T, s *stage.Stage, strict *testenv.StrictS3, n int) {
 	seed := variable(t, "FAILOVERD_SEED", uint64(time.Now().UnixNano()))
 	t.Logf("FAILOVERD_SEED=%d", seed)
 	cfg, err := config.LoadDump(s.Dump.Config)
@@ -164,7 +164,7 @@ func killed9(t *testing.T, s *stage.Stage, strict *testenv.StrictS3) {
 	if strict != nil {
 		victims[2] = victim{theStore, strict.Kill, func() error { return strict.Start(t.Context()) }}
 	}
-	n, hits := int(variable(t, "FAILOVERD_KILLS", 3)), 0
+	hits := 0
 	for i := range n {
 		for range 3 { // a kill between two snapshots does no harm, and proves little
 			hit := k.once(t, victims[i%len(victims)], i == 0)

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"flag"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -19,8 +18,6 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
-
-var allUndo = flag.Bool("undo", false, "run the restores of parts and of staging servers that each start a server of their own")
 
 func execAll(t *testing.T, server *testenv.Server, statements ...string) {
 	t.Helper()
@@ -106,11 +103,9 @@ func undone(t *testing.T, s *stage.Stage) {
 	}
 }
 
-// TestPartsAndStagingServers has a log with an online schema change, accounts and events. "make test-undo" runs it.
+// TestPartsAndStagingServers has a log with an online schema change, accounts and events.
 func TestPartsAndStagingServers(t *testing.T) {
-	if !*allUndo {
-		t.Skip("needs -undo")
-	}
+	testenv.Long(t)
 	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate})
 	e2e.StartDump(t, s, "every: 24h")
 	t.Run("the run book", func(t *testing.T) { undone(t, s) })

@@ -6,15 +6,24 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
 var (
-	seeds    = flag.Int("seeds", len(loads), "how many seeds to run")
+	seeds    = flag.Int("seeds", seedsByDefault(), "how many seeds to run")
 	first    = flag.Int("first", 1, "the first seed, from 1")
 	program  = flag.String("program", "", "the absolute path of a failoverd to test in place of this tree's")
 	printSQL = flag.Bool("sql", false, "print the statements, and how each snapshot took each table")
 )
+
+// seedsByDefault gives each load one seed, and two under "make test-long".
+func seedsByDefault() int {
+	if testenv.IsLong() {
+		return 2 * len(loads)
+	}
+	return len(loads)
+}
 
 // plan is what a seed does besides its random statements.
 type plan struct {

@@ -3,7 +3,6 @@ package follow
 import (
 	"context"
 	"database/sql"
-	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -23,13 +22,10 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-var haproxySwitchovers = flag.Int("haproxy-switchovers", 0, "so many switchovers under clients of a real HAProxy")
-
 // TestClientsOfHAProxyNoticeNoSwitchover has clients with a connection for each transaction, and two followers for one HAProxy.
 func TestClientsOfHAProxyNoticeNoSwitchover(t *testing.T) {
-	if *haproxySwitchovers == 0 {
-		t.Skip("needs -haproxy-switchovers: make test-haproxy")
-	}
+	testenv.Long(t)
+	const switchovers = 10
 	s := e2e.NewStage(t, stage.Options{Webs: -1})
 	require.NoError(t, s.Master(t.Context()).Exec(t.Context(), "CREATE TABLE shop.balanced (id INT PRIMARY KEY AUTO_INCREMENT)"))
 	address, socket := startHAProxy(t)
@@ -68,7 +64,7 @@ func TestClientsOfHAProxyNoticeNoSwitchover(t *testing.T) {
 			}
 		})
 	}
-	for n := range *haproxySwitchovers {
+	for n := range switchovers {
 		e2e.AwaitHealthy(t, s)
 		code, out, errs := e2e.Command(t, s, "switchover", "shop", "--yes")
 		require.Zero(t, code, out+errs)
@@ -81,7 +77,7 @@ func TestClientsOfHAProxyNoticeNoSwitchover(t *testing.T) {
 	var there int64
 	require.NoError(t, s.Master(t.Context()).DB().QueryRowContext(t.Context(), "SELECT COUNT(*) FROM shop.balanced").Scan(&there))
 	assert.Equal(t, committed.Load(), there)
-	t.Logf("%d transactions over %d switchovers; the longest of each client: %v", there, *haproxySwitchovers, longest)
+	t.Logf("%d transactions over %d switchovers; the longest of each client: %v", there, switchovers, longest)
 }
 
 func commitBalanced(ctx context.Context, db *sql.DB) error {

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -22,14 +21,11 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-var serverPage = flag.String("server-page", "", "run the test of a server's page, and put its pictures into this `directory`")
-
 // A viewer watches a slave through a long statement, a stopped applier, a delay, a change of the leader and a freeze. Then the
 // master dies. The product is only observed, so that nothing is repaired before the page has shown it.
+// "go test -artifacts" keeps the pictures.
 func TestAServersPageOnRealServers(t *testing.T) {
-	if *serverPage == "" {
-		t.Skip("make test-server-page")
-	}
+	testenv.Long(t)
 	s := e2e.NewStage(t, stage.Options{Webs: 1, Rate: 20, Chain: testenv.Options{Config: testenv.RecordSessions}})
 	ctx := t.Context()
 	e2e.AwaitHealthy(t, s)
@@ -60,7 +56,7 @@ func TestAServersPageOnRealServers(t *testing.T) {
 			var png []byte
 			b.As(look)
 			b.Do(chromedp.FullScreenshot(&png, 100))
-			require.NoError(t, os.WriteFile(filepath.Join(*serverPage, fmt.Sprintf("%s-%d.png", name, look.Width)), png, 0o644))
+			require.NoError(t, os.WriteFile(filepath.Join(t.ArtifactDir(), fmt.Sprintf("%s-%d.png", name, look.Width)), png, 0o644))
 		}
 	}
 	b.Click("button")

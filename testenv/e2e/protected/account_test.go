@@ -20,7 +20,7 @@ func TestAStalePasswordIsReportedBeforeAFailoverNeedsIt(t *testing.T) {
 	for name, account := range accounts {
 		t.Run(name, func(t *testing.T) {
 			if account != testenv.Accounts.Control {
-				onRequest(t)
+				testenv.Long(t)
 			}
 			d := shared(t)
 
@@ -35,7 +35,7 @@ func TestAStalePasswordIsReportedBeforeAFailoverNeedsIt(t *testing.T) {
 }
 
 func TestThePasswordsAreChangedUnderWrites(t *testing.T) {
-	onRequest(t)
+	testenv.Long(t)
 	d := own(t, 3, stage.Options{})
 	accounts := map[string]testenv.Account{
 		"probe": testenv.Accounts.Probe, "control": testenv.Accounts.Control, "replication": testenv.Accounts.Replication,

@@ -44,7 +44,7 @@ func TestAFilterSetJustBeforeAFailoverLosesNothing(t *testing.T) {
 }
 
 func TestASwitchoverToAServerThatJustGotAFilterIsRefused(t *testing.T) {
-	onRequest(t)
+	testenv.Long(t)
 	d := own(t, 4, stage.Options{})
 	d.filter(d.candidate, "'shop.ledger'")
 	d.writesFlow()

@@ -103,7 +103,7 @@ func TestFlowControlHasItsReasonOrEnds(t *testing.T) {
 }
 
 func TestALeaderThatLosesItsMajorityEndsItsThrottle(t *testing.T) {
-	onRequest(t)
+	testenv.Long(t)
 	d := shared(t)
 	mend := d.slowApplier(d.candidate)
 	d.editInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
@@ -127,7 +127,7 @@ func TestALeaderThatLosesItsMajorityEndsItsThrottle(t *testing.T) {
 }
 
 func TestASwitchoverSlowsTheMasterUntilItsTargetIsLevel(t *testing.T) {
-	onRequest(t)
+	testenv.Long(t)
 	d := shared(t)
 	mend := d.slowApplier(d.candidate)
 	d.crowd(2)
@@ -144,7 +144,7 @@ func TestASwitchoverSlowsTheMasterUntilItsTargetIsLevel(t *testing.T) {
 }
 
 func TestALongDrainIsRelaxedAndDurableBeforeTheFirstWrite(t *testing.T) {
-	onRequest(t)
+	testenv.Long(t)
 	d := shared(t)
 	mend := d.slowApplier(d.candidate)
 	d.crowd(2)

@@ -35,7 +35,7 @@ func TestLinksKeepTLSOverSwitchovers(t *testing.T) {
 }
 
 func TestLinksGetTheConfiguredTLS(t *testing.T) {
-	onRequest(t)
+	testenv.Long(t)
 	d := own(t, 3, stage.Options{})
 	setting := fmt.Appendf(nil, "mysql:\n  replicationTLS: true\n  ca: %s\n", d.certifyServers())
 	replicas := []*testenv.Server{d.candidate, d.slave}

@@ -12,7 +12,6 @@ import (
 
 var (
 	binary  = flag.String("binary", "", "the failoverd program to test; it is built when empty")
-	slow    = flag.Bool("slow", false, "run the slow cases too")
 	timeout = flag.Duration("wait", 2*time.Minute, "the timeout of each wait")
 	logs    = flag.String("logs", "", "a directory that gets the history and the watchers' logs of each test")
 )
@@ -31,11 +30,4 @@ func program(t *testing.T) string {
 		return e2e.Program(t)
 	}
 	return *binary
-}
-
-func onRequest(t *testing.T) {
-	t.Helper()
-	if !*slow {
-		t.Skip("runs with -slow")
-	}
 }

@@ -33,7 +33,7 @@ func TestAnUnknownAckerMeansUnprotectedUntilTheGivenCommandIsRun(t *testing.T) {
 }
 
 func TestAMasterCutOffWithAnUnknownAckerLosesNothing(t *testing.T) {
-	onRequest(t)
+	testenv.Long(t)
 	d := shared(t)
 	outsider := d.outsideReplica(d.master, true)
 	d.writesFlowFor(5 * time.Second)
@@ -69,7 +69,7 @@ func TestAnOutsideChannelAtTheMasterRefusesASwitchover(t *testing.T) {
 	for name, channel := range map[string]string{"named": "feed", "unnamed": ""} {
 		t.Run(name, func(t *testing.T) {
 			if channel == "" {
-				onRequest(t)
+				testenv.Long(t)
 			}
 			d := shared(t)
 			source, account, forChannel := d.spare(), testenv.Accounts.Replication, " FOR CHANNEL '"+channel+"'"

@@ -80,7 +80,6 @@ func TestAPowerLossLosesNoWrite(t *testing.T) {
 		d.recovers()
 	})
 	run("at both, and the master returns first", func(t *testing.T, d *deployment) {
-		onRequest(t)
 		d.onlyInTheRelayLog()
 		d.bothLoseTheirPower()
 
@@ -91,7 +90,6 @@ func TestAPowerLossLosesNoWrite(t *testing.T) {
 		d.recovers()
 	})
 	run("at the acker, and it vouches again when it has caught up", func(t *testing.T, d *deployment) {
-		onRequest(t)
 		d.onlyInTheRelayLog()
 
 		d.do(d.candidate.CutPower)
@@ -103,7 +101,6 @@ func TestAPowerLossLosesNoWrite(t *testing.T) {
 		d.recovers()
 	})
 	run("at the master", func(t *testing.T, d *deployment) {
-		onRequest(t)
 		d.onlyInTheRelayLog()
 
 		d.do(d.master.CutPower)
@@ -113,7 +110,6 @@ func TestAPowerLossLosesNoWrite(t *testing.T) {
 		d.recovers()
 	})
 	run("at the acker, while the master's disk is destroyed: a person decides", func(t *testing.T, d *deployment) {
-		onRequest(t)
 		d.onlyInTheRelayLog()
 		d.bothLoseTheirPower()
 		d.do(d.candidate.Start)
@@ -129,7 +125,6 @@ func TestAPowerLossLosesNoWrite(t *testing.T) {
 
 // Many clients make relay log and applier position differ in ways that a quiet server does not show.
 func TestARelayLogHealsAfterAPowerLossUnderLoad(t *testing.T) {
-	onRequest(t)
 	d := begin(t, withDisks(t, false))
 	d.crowd(4)
 	cloned := d.value(d.candidate, lastClone)
@@ -148,7 +143,6 @@ func TestARelayLogHealsAfterAPowerLossUnderLoad(t *testing.T) {
 }
 
 func TestAGuardBringsTheRelayLogToDisk(t *testing.T) {
-	onRequest(t)
 	d := begin(t, withDisks(t, true))
 	d.sql(d.candidate, "FLUSH LOCAL RELAY LOGS") // the guard has to go on to the next file
 	d.onlyInTheRelayLog()

@@ -65,7 +65,7 @@ func TestAMasterThatOnlyANonAckerHearsIsFailedOver(t *testing.T) {
 
 // The cut comes between the two steps that drop an acker: it has semi-sync off, and the journal still counts it.
 func TestAMasterThatOnlyADisarmedAckerHearsIsFailedOver(t *testing.T) {
-	onRequest(t)
+	testenv.Long(t)
 	d := own(t, 4, stage.Options{Policy: []string{"ackers: [candidate, dump]"}})
 	d.await("two servers acknowledge", func(p api.Product) bool { return healthy(p) && len(p.Ackers) == 2 })
 
@@ -102,7 +102,7 @@ func TestStatusNamesWaitingCommitsAndACommandThatWorks(t *testing.T) {
 		d.recovers()
 	})
 	t.Run("no replica reaches the master", func(t *testing.T) {
-		onRequest(t)
+		testenv.Long(t)
 		d := shared(t)
 		require.NoError(t, d.Chain.Isolate(d.master.Name, nil))
 
@@ -111,7 +111,7 @@ func TestStatusNamesWaitingCommitsAndACommandThatWorks(t *testing.T) {
 		d.recovers()
 	})
 	t.Run("no replica is left", func(t *testing.T) {
-		onRequest(t)
+		testenv.Long(t)
 		d := own(t, 2, stage.Options{})
 		d.candidate.Kill()
 

@@ -3,7 +3,6 @@ package restore
 import (
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -19,8 +18,6 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
-
-var damagedBase = flag.Bool("damaged-base", false, "also drill a physical base, and restore past one that is damaged")
 
 // TestAPhysicalBase takes a base of a replica that applies rows and definitions meanwhile, and restores it with the log after it.
 func TestAPhysicalBase(t *testing.T) {
@@ -100,7 +97,7 @@ func TestAPhysicalBase(t *testing.T) {
 	stop()
 
 	base := said.Snapshot
-	if *damagedBase {
+	if testenv.IsLong() {
 		code, out, errs := backup("drill", "shop")
 		require.Zero(t, code, "%s%s", out, errs)
 		assert.Contains(t, out, base)
@@ -118,7 +115,7 @@ func TestAPhysicalBase(t *testing.T) {
 	assert.Regexp(t, "warning: physical base "+base+".* table shop.t", restoreNew("altered"), "a rolling schema change")
 	assert.Equal(t, "logical", said.Method)
 
-	if !*damagedBase {
+	if !testenv.IsLong() {
 		return
 	}
 	require.NoError(t, os.Truncate(e2e.Must(filepath.Glob(filepath.Join(dir, "store/copies/shop/data", base, "f*")))[0], 100))

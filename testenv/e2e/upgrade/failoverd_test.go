@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"strings"
@@ -19,15 +18,13 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-var wholeUpgrade = flag.Bool("upgrade", false, "start from each release, kill masters on the way, and upgrade the dump service too")
-
 // TestAReleasedInstallationIsUpgradedUnderLoad follows the manual's steps for an upgrade of failoverd, with a change of master
 // in each mixture of old and new programs. "make upgrade" does all of it, from each release. "make test-all" starts from the
 // first release only, kills no master, and has no dump service.
 func TestAReleasedInstallationIsUpgradedUnderLoad(t *testing.T) {
 	e2e.SkipIfShort(t)
 	releases := released.All
-	if !*wholeUpgrade {
+	if !testenv.IsLong() {
 		releases = releases[:1]
 	}
 	for _, release := range releases {
@@ -36,11 +33,11 @@ func TestAReleasedInstallationIsUpgradedUnderLoad(t *testing.T) {
 }
 
 func upgradeFrom(t *testing.T, release released.Release) {
-	old, present := releasedProgram(t, release), e2e.Program(t)
+	old, present := e2e.ReleasedProgram(t, release), e2e.Program(t)
 	s := e2e.NewStage(t, stage.Options{Binary: old, Policy: []string{"holdDown: 1s"},
 		Chain: testenv.Options{Config: []string{"sync_relay_log=1"}}}) // as these releases demand
 	ctx := t.Context()
-	if *wholeUpgrade {
+	if testenv.IsLong() {
 		e2e.StartDump(t, s, "every: 10s")
 	}
 	epoch := uint64(1)
@@ -51,7 +48,7 @@ func upgradeFrom(t *testing.T, release released.Release) {
 		t.Logf("%5.1f s  epoch %d  %s", time.Since(begun).Seconds(), epoch, fmt.Sprintf(format, args...))
 	}
 	// A killed master may return with errant transactions. As the manual says, its rebuild then waits for the new dump service.
-	oldDumpService, rebuildWaits := *wholeUpgrade, false
+	oldDumpService, rebuildWaits := testenv.IsLong(), false
 	healthy := func() {
 		t.Helper()
 		require.NoError(t, s.Await(ctx, "health", func(p api.Product) bool {
@@ -121,14 +118,14 @@ func upgradeFrom(t *testing.T, release released.Release) {
 	require.Zero(t, code, out+errs)
 	require.Eventually(t, func() bool { l := s.Leader(ctx); return l != nil && l != leader }, time.Minute, 50*time.Millisecond)
 	healthy()
-	if *wholeUpgrade { // a new watcher leads an old one
+	if testenv.IsLong() { // a new watcher leads an old one
 		killMaster()
 	} else {
 		switchover()
 	}
 	upgradeWatcher(leader)
 
-	if *wholeUpgrade {
+	if testenv.IsLong() {
 		if rebuildWaits {
 			step("a rebuild waits for the dump service")
 		} else {
@@ -147,7 +144,7 @@ func upgradeFrom(t *testing.T, release released.Release) {
 	for i, web := range s.Webs {
 		upgrade(web.Follow)
 		step("the follower of %s is the new program", web.Name)
-		if i == 0 && *wholeUpgrade {
+		if i == 0 && testenv.IsLong() {
 			killMaster() // one web server is new
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -23,7 +22,8 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-const newerMysqld = "FAILOVERD_NEWER_MYSQLD"
+// nextSeries is where the manual's upgrade leads from each series of MySQL.
+var nextSeries = map[string]string{"8.0": "8.4", "8.4": "9.7"}
 
 // TestMajorUpgradeHasAWayBack runs docs/upgrade-mysql.md under writes, and kills the master at each stage.
 func TestMajorUpgradeHasAWayBack(t *testing.T) {
@@ -86,10 +86,10 @@ func TestMajorUpgradeHasAWayBack(t *testing.T) {
 
 func TestStoppedFallbackAcknowledgesInAChainOfThree(t *testing.T) {
 	const fallback = "db4"
-	newer := os.Getenv(newerMysqld)
+	_, newer := olderAndNewer(t)
 	u := newMajorUpgrade(t, stage.Options{Webs: 1, Chain: testenv.Options{Servers: []testenv.ServerSpec{
-		{Name: "db1", Zone: "a", Seat: testenv.Master, Mysqld: newer},
-		{Name: "db2", Zone: "b", Seat: testenv.Candidate, Source: "db1", Mysqld: newer},
+		{Name: "db1", Zone: "a", Seat: testenv.Master, Mysqld: newer.Mysqld},
+		{Name: "db2", Zone: "b", Seat: testenv.Candidate, Source: "db1", Mysqld: newer.Mysqld},
 		{Name: fallback, Zone: "c", Seat: testenv.Dump, Source: "db1"},
 	}}})
 	u.atMaster("CREATE USER legacy@'%' IDENTIFIED WITH caching_sha2_password BY 'secret'")
@@ -129,13 +129,18 @@ type majorUpgrade struct {
 	began        time.Time
 }
 
-func newMajorUpgrade(t *testing.T, options stage.Options) *majorUpgrade {
-	path := os.Getenv(newerMysqld)
-	if path == "" {
-		t.Skip("needs a second MySQL: run make test-versions, or name a newer mysqld in FAILOVERD_NEWER_MYSQLD")
+func olderAndNewer(t *testing.T) (older, newer testenv.Install) {
+	testenv.Long(t)
+	older = e2e.Must(testenv.FindServer(t.Context(), nil))
+	series, found := nextSeries[older.Version[:len("8.4")]]
+	if !found {
+		t.Skipf("no series follows MySQL %s: FAILOVERD_SERIES=8.0 or 8.4 chooses an older one", older.Version)
 	}
-	newer := e2e.Must(testenv.Inspect(t.Context(), path))
-	older := e2e.Must(testenv.FindServer(t.Context(), func(string) {}))
+	return older, e2e.Must(testenv.FindSeries(t.Context(), series, nil))
+}
+
+func newMajorUpgrade(t *testing.T, options stage.Options) *majorUpgrade {
+	older, newer := olderAndNewer(t)
 	options.Rate = e2e.LowRate
 	if !topology.ParseVersion(older.Version).NativePasswordByDefault() {
 		options.Chain.Config = []string{"loose_mysql_native_password=ON"}

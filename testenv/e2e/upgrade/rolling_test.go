@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"encoding/json"
-	"flag"
 	"testing"
 	"time"
 
@@ -11,16 +10,13 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-var rolling = flag.Bool("rolling", false, "run the rolling restart of real servers")
-
 func TestARollingRestartStopsAtAProblemAndIsResumed(t *testing.T) {
-	if !*rolling {
-		t.Skip("takes a minute: make test-rolling")
-	}
+	testenv.Long(t)
 	s, ctx := e2e.NewStage(t, stage.Options{Rewind: true, Rate: 50}), t.Context()
 	e2e.AwaitHealthy(t, s)
 	e2e.AwaitWrites(t, s, 1)

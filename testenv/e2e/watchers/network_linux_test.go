@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"github.com/failoverd/failoverd/internal/test/released"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
@@ -19,6 +21,9 @@ const apart = "FAILOVERD_TEST_APART"
 // runApart runs the test in a process with a network of its own.
 func runApart(t *testing.T) {
 	e2e.RaceProgram(t) // built here, where modules can be downloaded
+	if testenv.IsLong() {
+		e2e.ReleasedProgram(t, released.First)
+	}
 	t.Parallel()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run", "^"+t.Name()+"$", "-test.v")
 	cmd.Env = append(os.Environ(), apart+"=1")

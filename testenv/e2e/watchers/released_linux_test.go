@@ -22,8 +22,8 @@ import (
 )
 
 // TestWatchersStartOnReleasedData starts three watchers on what three released ones stored. Their journal names
-// addresses, of watchers and of MySQL servers, so all happens in a network that is empty but for them. With a
-// released program in FAILOVERD_RELEASED, one and then two of the three are released ones.
+// addresses, of watchers and of MySQL servers, so all happens in a network that is empty but for them. Under
+// "make test-long", one and then two of the three are released ones.
 func TestWatchersStartOnReleasedData(t *testing.T) {
 	if os.Getenv(apart) == "" {
 		runApart(t)
@@ -32,7 +32,8 @@ func TestWatchersStartOnReleasedData(t *testing.T) {
 	require.NoError(t, raiseLoopback())
 	current := e2e.RaceProgram(t)
 	t.Run("new ones", func(t *testing.T) { goOnFromReleasedData(t, current, current, current) })
-	if old := os.Getenv("FAILOVERD_RELEASED"); old != "" {
+	if testenv.IsLong() {
+		old := e2e.ReleasedProgram(t, released.First)
 		t.Run("one released", func(t *testing.T) { goOnFromReleasedData(t, old, current, current) })
 		t.Run("two released", func(t *testing.T) { goOnFromReleasedData(t, old, old, current) })
 	}

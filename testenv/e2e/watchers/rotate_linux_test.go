@@ -20,8 +20,8 @@ import (
 )
 
 // TestTheSigningKeyIsChangedWithoutAPause goes through "Change the key of the published config" of the manual, with
-// three watchers, and a web server that knows the old key alone until its turn comes. With a released program in
-// FAILOVERD_RELEASED, the web server runs that, which has to be restarted for its keys.
+// three watchers, and a web server that knows the old key alone until its turn comes. Under "make test-long"
+// the web server runs the first release, which has to be restarted for its keys.
 func TestTheSigningKeyIsChangedWithoutAPause(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for a dozen elections")
@@ -54,7 +54,10 @@ tls: {ca: %[1]s/ca.crt, cert: %[1]s/web1.crt, key: %[1]s/web1.key}
 cacheDir: %[1]s/cache
 targets: [{template: %[1]s/out.tmpl, path: %[1]s/out.txt}]
 `, s.in(""))), 0o600))
-	old := os.Getenv("FAILOVERD_RELEASED")
+	old := ""
+	if testenv.IsLong() {
+		old = e2e.ReleasedProgram(t, released.First)
+	}
 	web, err := testenv.StartProgram("web1", s.in("web1.log"), cmp.Or(old, current), "follow", "--config", s.in("follow.yaml"))
 	require.NoError(t, err)
 	trust := func(file string) {

@@ -1,4 +1,4 @@
-package upgrade
+package e2e
 
 import (
 	"os"
@@ -12,13 +12,9 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-// releasedProgram builds a release from the repository's history, once for each cache directory.
-// FAILOVERD_RELEASED may name the program of the first release instead.
-func releasedProgram(t *testing.T, release released.Release) string {
+// ReleasedProgram builds a release from the repository's history, once for each cache directory.
+func ReleasedProgram(t *testing.T, release released.Release) string {
 	t.Helper()
-	if path := os.Getenv("FAILOVERD_RELEASED"); path != "" && release == released.First {
-		return path
-	}
 	commit := string(release)
 	cache, err := testenv.CacheDir()
 	require.NoError(t, err)
@@ -37,7 +33,7 @@ func releasedProgram(t *testing.T, release released.Release) string {
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
-	run("../../..", `git archive "$1" >"$2/source.tar" && tar -xf "$2/source.tar" -C "$2"`, commit, source)
+	run(root, `git archive "$1" >"$2/source.tar" && tar -xf "$2/source.tar" -C "$2"`, commit, source)
 	run(source, `go build -trimpath -o "$1.$$" ./cmd/failoverd && mv "$1.$$" "$1"`, path)
 	return path
 }
