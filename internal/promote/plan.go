@@ -39,41 +39,80 @@ func (k Kind) Promotes() bool { return k == Failover || k == Switchover }
 // format: append, never rename.
 type Goal string
 
-// The goals. The table in ARCHITECTURE.md is generated from Goals.
+// The goals, each with the state in which it holds.
 const (
-	Revoked          Goal = "revoked"
-	Drained          Goal = "drained"
-	Fed              Goal = "fed"
-	Armed            Goal = "armed"
-	Disarmed         Goal = "disarmed"
-	Closed           Goal = "closed"
-	CaughtUp         Goal = "caught-up"
-	Writable         Goal = "writable"
-	Published        Goal = "published"
-	Detached         Goal = "detached"
-	Following        Goal = "following"
-	Fenced           Goal = "fenced"
-	Ackers           Goal = "ackers"
-	Standing         Goal = "standing"
-	Seats            Goal = "seats"
-	Released         Goal = "released"
-	Received         Goal = "received"
-	Acks             Goal = "acks"
-	Saved            Goal = "saved"
-	Cloned           Goal = "cloned"
-	Awake            Goal = "awake"
-	Confirmed        Goal = "confirmed"
+	// Revoked: the target and N−W+1 of the N committed ackers have IO thread and semi-sync off: the old master can get too few
+	// acknowledgements. Others are stopped as well where they answer.
+	Revoked Goal = "revoked"
+	// Drained: the server has executed all that its relay log holds; its SQL thread runs.
+	Drained Goal = "drained"
+	// Fed: the server holds everything that N−W+1 stopped ackers which vouch for their relay logs and any other reachable survivor hold,
+	// and the high-water mark.
+	Fed Goal = "fed"
+	// Armed: the server receives from its source and offers acknowledgements.
+	Armed Goal = "armed"
+	// Disarmed: the server offers no acknowledgements.
+	Disarmed Goal = "disarmed"
+	// Closed: the old master is read-only and the target has executed all of it. Proxies were told before.
+	Closed Goal = "closed"
+	// CaughtUp: the server has executed what its source had a moment ago. For the target of a switchover, the master's commits are delayed
+	// until that is so.
+	CaughtUp Goal = "caught-up"
+	// Writable: the server waits for acknowledgements, where the policy says so, and is writable.
+	Writable Goal = "writable"
+	// Published: the watchers tell followers the chain as the journal has it; the object store follows.
+	Published Goal = "published"
+	// Detached: the server has no source and offers no acknowledgements.
+	Detached Goal = "detached"
+	// Following: the server is read-only, holds nothing that the chain lacks, and replicates from the source.
+	Following Goal = "following"
+	// Fenced: the server acknowledges nothing: clients were cut, semi-sync is off, it is read-only.
+	Fenced Goal = "fenced"
+	// Ackers: the journal's acker set is as given.
+	Ackers Goal = "ackers"
+	// Standing: the journal's standing of the server is as given.
+	Standing Goal = "standing"
+	// Seats: the journal's seats are as given.
+	Seats Goal = "seats"
+	// Released: no commit at the master waits for an acknowledgement that a new acker is never asked for.
+	Released Goal = "released"
+	// Received: the server has received what its source had committed a moment ago.
+	Received Goal = "received"
+	// Acks: the master waits for this many acknowledgements.
+	Acks Goal = "acks"
+	// Saved: what the server holds and its chain does not is in the object store.
+	Saved Goal = "saved"
+	// Cloned: the server's data is a clone of a healthy one's and holds nothing that the master lacks.
+	Cloned Goal = "cloned"
+	// Awake: the scheduled events that came to the master by replication run there.
+	Awake Goal = "awake"
+	// Confirmed: as many ackers as the master waits for have acknowledged a commit that was made just now, and so hold all before it.
+	Confirmed Goal = "confirmed"
+	// NotHeldElsewhere: no other server that can be asked holds what the rebuilt server held and its chain did not; the others are doubted.
 	NotHeldElsewhere Goal = "sole"
-	Burned           Goal = "burned"
-	Harmless         Goal = "harmless"
-	Applying         Goal = "applying"
-	Freed            Goal = "freed"
-	Killed           Goal = "killed"
-	Reconnected      Goal = "reconnected"
-	Relaxed          Goal = "relaxed"
-	Durable          Goal = "durable"
-	Delayed          Goal = "delayed"
-	Dismissed        Goal = "dismissed"
+	// Burned: the GTIDs of what the server held and its chain did not are taken, so that it cannot give them again.
+	Burned Goal = "burned"
+	// Harmless: it is known whether what the server holds and its chain does not changed rows or definitions: it was read from the binary
+	// log.
+	Harmless Goal = "harmless"
+	// Applying: the server's applier runs, or was started and did not stop again at once. A relay log that it cannot read is fetched again
+	// while others hold what is in it.
+	Applying Goal = "applying"
+	// Freed: no commit that waits for an acknowledgement keeps others from logging in at the server or holds up a clone; if one did,
+	// clients were cut off, and the server is read-only.
+	Freed Goal = "freed"
+	// Killed: the server's guard has killed mysqld. In a fence, a server that is not certainly killed is fenced by SQL.
+	Killed Goal = "killed"
+	// Reconnected: the server's receiver has made a new connection to its source.
+	Reconnected Goal = "reconnected"
+	// Relaxed: the read-only server commits without syncs. The journal has noted that before.
+	Relaxed Goal = "relaxed"
+	// Durable: the server syncs each commit, and all that it executed is on disk. One that restarted while it was relaxed is doubted.
+	Durable Goal = "durable"
+	// Delayed: the server has a SOURCE_DELAY: the inventory's, its own, or this many seconds if the plan had to lift that.
+	Delayed Goal = "delayed"
+	// Dismissed: the server has ended its dump threads for a replica whose host is removed.
+	Dismissed Goal = "dismissed"
 )
 
 // Step is one goal and the server that it is about. It is plain data.

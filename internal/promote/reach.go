@@ -41,61 +41,51 @@ func (s stepContext) proved(set topology.GTIDSet) {
 	}
 }
 
-// GoalDoc explains a goal in ARCHITECTURE.md.
-type GoalDoc struct {
+// GoalHandler pairs a goal with the function that reaches it.
+type GoalHandler struct {
 	Goal  Goal
-	Holds string // when the goal holds
 	reach func(context.Context, stepContext) (string, error)
 }
 
 // Goals is the table of all step kinds. Each reach asks first whether the goal
 // holds, then acts, so it may be repeated by another leader at any boundary.
-var Goals []GoalDoc
+var Goals []GoalHandler
 
 func init() { // not a literal, because reach functions refer to the table's users
-	Goals = []GoalDoc{
-		{Revoked, "The target and N−W+1 of the N committed ackers have IO thread and semi-sync off: the old master can get too few " +
-			"acknowledgements. Others are stopped as well where they answer.", revoked},
-		{Drained, "The server has executed all that its relay log holds; its SQL thread runs.", drained},
-		{Fed, "The server holds everything that N−W+1 stopped ackers which vouch for their relay logs and any other reachable survivor hold, " +
-			"and the high-water mark.", fed},
-		{Armed, "The server receives from its source and offers acknowledgements.", armed},
-		{Disarmed, "The server offers no acknowledgements.", disarmed},
-		{Closed, "The old master is read-only and the target has executed all of it. Proxies were told before.", closed},
-		{CaughtUp, "The server has executed what its source had a moment ago. For the target of a switchover, " +
-			"the master's commits are delayed until that is so.", caughtUp},
-		{Writable, "The server waits for acknowledgements, where the policy says so, and is writable.", writable},
-		{Published, "The watchers tell followers the chain as the journal has it; the object store follows.", published},
-		{Detached, "The server has no source and offers no acknowledgements.", detached},
-		{Following, "The server is read-only, holds nothing that the chain lacks, and replicates from the source.", following},
-		{Fenced, "The server acknowledges nothing: clients were cut, semi-sync is off, it is read-only.", fenced},
-		{Ackers, "The journal's acker set is as given.", recorded},
-		{Standing, "The journal's standing of the server is as given.", recorded},
-		{Seats, "The journal's seats are as given.", recorded},
-		{Released, "No commit at the master waits for an acknowledgement that a new acker is never asked for.", released},
-		{Received, "The server has received what its source had committed a moment ago.", received},
-		{Confirmed, "As many ackers as the master waits for have acknowledged a commit that was made just now, and so hold all before it.",
-			confirmed},
-		{Acks, "The master waits for this many acknowledgements.", acks},
-		{Saved, "What the server holds and its chain does not is in the object store.", saved},
-		{Cloned, "The server's data is a clone of a healthy one's and holds nothing that the master lacks.", cloned},
-		{NotHeldElsewhere, "No other server that can be asked holds what the rebuilt server held and its chain did not; the others are doubted.",
-			sole},
-		{Burned, "The GTIDs of what the server held and its chain did not are taken, so that it cannot give them again.", burned},
-		{Harmless, "It is known whether what the server holds and its chain does not changed rows or definitions: " +
-			"it was read from the binary log.", harmless},
-		{Awake, "The scheduled events that came to the master by replication run there.", awake},
-		{Applying, "The server's applier runs, or was started and did not stop again at once. A relay log that it cannot read is fetched again " +
-			"while others hold what is in it.", applying},
-		{Reconnected, "The server's receiver has made a new connection to its source.", reconnected},
-		{Relaxed, "The read-only server commits without syncs. The journal has noted that before.", relaxed},
-		{Durable, "The server syncs each commit, and all that it executed is on disk. One that restarted while it was relaxed is doubted.",
-			durable},
-		{Killed, "The server's guard has killed mysqld. In a fence, a server that is not certainly killed is fenced by SQL.", killed},
-		{Freed, "No commit that waits for an acknowledgement keeps others from logging in at the server or holds up a clone; if one did, " +
-			"clients were cut off, and the server is read-only.", freed},
-		{Delayed, "The server has a SOURCE_DELAY: the inventory's, its own, or this many seconds if the plan had to lift that.", delayed},
-		{Dismissed, "The server has ended its dump threads for a replica whose host is removed.", dismissed},
+	Goals = []GoalHandler{
+		{Revoked, revoked},
+		{Drained, drained},
+		{Fed, fed},
+		{Armed, armed},
+		{Disarmed, disarmed},
+		{Closed, closed},
+		{CaughtUp, caughtUp},
+		{Writable, writable},
+		{Published, published},
+		{Detached, detached},
+		{Following, following},
+		{Fenced, fenced},
+		{Ackers, recorded},
+		{Standing, recorded},
+		{Seats, recorded},
+		{Released, released},
+		{Received, received},
+		{Confirmed, confirmed},
+		{Acks, acks},
+		{Saved, saved},
+		{Cloned, cloned},
+		{NotHeldElsewhere, sole},
+		{Burned, burned},
+		{Harmless, harmless},
+		{Awake, awake},
+		{Applying, applying},
+		{Reconnected, reconnected},
+		{Relaxed, relaxed},
+		{Durable, durable},
+		{Killed, killed},
+		{Freed, freed},
+		{Delayed, delayed},
+		{Dismissed, dismissed},
 	}
 }
 

@@ -1,5 +1,3 @@
-// Package topology says what a chain is and whether it is well: servers, seats,
-// GTID sets, sightings, and the rule table with Judge. All of it is pure.
 package topology
 
 import (

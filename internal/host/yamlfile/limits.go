@@ -13,7 +13,7 @@ import (
 )
 
 // The limits of a file, beside textfile.MaxBytes. The largest inventory that can be published has about 7,500 products, and
-// 474,000 keys and values if each product has every key. docs/configuration.md states them all.
+// 474,000 keys and values if each product has every key. docs/configuration.md states the main ones.
 const (
 	// maxValues is how many keys and values a file may have, and how many lines. The parser needs 200 bytes for each.
 	maxValues = 480_000
