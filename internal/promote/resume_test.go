@@ -95,7 +95,7 @@ func TestGoalsAreKnown(t *testing.T) {
 	for _, g := range Goals {
 		assert.False(t, seen[g.Goal], "%s once", g.Goal)
 		seen[g.Goal] = true
-		assert.NotEmpty(t, g.Holds)
+		assert.NotNil(t, g.reach, g.Goal)
 	}
 	_, err := Reach(t.Context(), nil, topology.Chain{}, Plan{}, Step{Goal: "unheard-of"})
 	assert.ErrorContains(t, err, "upgrade this watcher")
