@@ -428,7 +428,7 @@ groups:
         expr: min by (product) (failoverd_drill_passed) == 0
         labels: {severity: critical}
         annotations:
-          manual: docs/backup.md#restore
+          manual: docs/backup.md#check-that-backups-are-good
           summary: "{{ $labels.product }}: a restore drill failed"
           description: "failoverd history {{ $labels.product }} says what differs; failoverd backup drill {{ $labels.product }} repeats the drill."
 
@@ -436,7 +436,7 @@ groups:
         expr: max by (product) (failoverd_drill_age_seconds) > 14 * 86400
         labels: {severity: warning}
         annotations:
-          manual: docs/backup.md#restore
+          manual: docs/backup.md#check-that-backups-are-good
           summary: "{{ $labels.product }}: the last restore drill was {{ $value | humanizeDuration }} ago"
           description: "Nobody knows whether newer backups can be restored. failoverd backup drill {{ $labels.product }} tests one."
 

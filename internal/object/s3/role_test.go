@@ -42,13 +42,7 @@ func TestPermissionsAreThoseOfTheManual(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "| %s | `%s` | %s | %s |\n", role.Who, role.Name, strings.Join(objects, ", "), strings.Join(bucket, ", "))
 	}
-	watcher, err := s3.FindRole("watcher")
-	require.NoError(t, err)
-	const url = "s3://example-failoverd/prod"
-	policy, err := s3.Policy(watcher, url, false)
-	require.NoError(t, err)
-	fmt.Fprintf(&b, "\n`failoverd store policy` prints the least IAM policy for a role:\n\n```\n$ failoverd store policy watcher %s\n%s\n"+
-		"```\n<!-- /permissions -->", url, policy)
+	b.WriteString("<!-- /permissions -->")
 
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
@@ -60,6 +54,17 @@ func TestPermissionsAreThoseOfTheManual(t *testing.T) {
 	}
 	require.True(t, made.Match(text))
 	assert.Equal(t, want, string(text), "go test ./internal/object/s3 -run Manual -update writes it")
+}
+
+func TestPolicyNamesActionsAndResources(t *testing.T) {
+	watcher, err := s3.FindRole("watcher")
+	require.NoError(t, err)
+	policy, err := s3.Policy(watcher, "s3://example-failoverd/prod", false)
+	require.NoError(t, err)
+	assert.JSONEq(t, `{"Version": "2012-10-17", "Statement": [
+		{"Effect": "Allow", "Action": ["s3:GetObject", "s3:PutObject"], "Resource": "arn:aws:s3:::example-failoverd/prod/*"},
+		{"Effect": "Allow", "Action": ["s3:DeleteObject"], "Resource": "arn:aws:s3:::example-failoverd/prod/selftest/*"},
+		{"Effect": "Allow", "Action": ["s3:ListBucket"], "Resource": "arn:aws:s3:::example-failoverd"}]}`, policy)
 }
 
 func TestWebServersReadThePublishedConfig(t *testing.T) {

@@ -23,7 +23,7 @@ var update = flag.Bool("update", false, "write the tables of the documents anew"
 func TestTablesAreThoseOfTheCode(t *testing.T) {
 	for _, table := range []struct{ file, name, body string }{
 		{"docs/operations.md", "rules", rulesTable()},
-		{"docs/monitoring.md", "metrics", metricsTable(t)},
+		{"docs/monitoring.md", "metrics", metricsList(t)},
 	} {
 		file := filepath.Join(root, table.file)
 		text, err := os.ReadFile(file)
@@ -69,18 +69,20 @@ var metric = regexp.MustCompile(`= gauge\("([^"]+)", "([^"]+)"((?:, "[^"]+")*)\)
 
 var unwrap = strings.NewReplacer("\" +\n\"", "", "\"+\n\"", "", ",\n", ", ", "(\n", "(")
 
-// metricsTable reads the declarations, for a scrape shows only the metrics that have a value.
-func metricsTable(t *testing.T) string {
+// metricsList reads the declarations, for a scrape shows only the metrics that have a value.
+func metricsList(t *testing.T) string {
 	files, err := filepath.Glob(filepath.Join(root, "internal/metrics/metrics*.go"))
 	require.NoError(t, err)
 	var b strings.Builder
-	b.WriteString("| metric | labels | meaning |\n|---|---|---|\n")
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
 		for _, m := range metric.FindAllStringSubmatch(unwrap.Replace(strings.ReplaceAll(string(text), "\t", "")), -1) {
-			labels := strings.ReplaceAll(strings.TrimPrefix(m[3], ", "), `"`, "")
-			fmt.Fprintf(&b, "| `failoverd_%s` | %s | %s |\n", m[1], cmp.Or(labels, "–"), cell(m[2]))
+			name := "failoverd_" + m[1]
+			if labels := strings.FieldsFunc(m[3], func(r rune) bool { return strings.ContainsRune(`", `, r) }); len(labels) > 0 {
+				name += "{" + strings.Join(labels, ",") + "}"
+			}
+			fmt.Fprintf(&b, "- `%s`: %s\n", name, m[2])
 		}
 	}
 	return b.String()

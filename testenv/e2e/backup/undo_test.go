@@ -66,7 +66,7 @@ func undone(t *testing.T, s *stage.Stage) {
 
 	password := filepath.Join(t.TempDir(), "pw")
 	require.NoError(t, os.WriteFile(password, []byte("Undo-it-1\n"), 0o600))
-	commands := runBook(t, "A table was destroyed at about 14:03")
+	commands := runBook(t, "Undo a DELETE or a DROP TABLE")
 	require.Len(t, commands, 3)
 	typed := func(command string, filled ...string) []string {
 		return strings.Fields(strings.NewReplacer(filled...).Replace(command))
