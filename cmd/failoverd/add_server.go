@@ -14,7 +14,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/doctor"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -204,25 +203,19 @@ func (c *cli) enlist(ctx context.Context, client *api.Client, a addition, previe
 
 // requestAddition sends the request. It retries while a plan is open or somebody else changes the inventory.
 func (c *cli) requestAddition(ctx context.Context, client *api.Client, a addition, dryRun bool) (api.AddServerReply, error) {
-	line := c.newProgressLine()
-	defer line.end()
 	ask := api.AddServerRequest{Name: a.server.Name, Host: a.server.Host, Port: a.server.Port, Seat: a.server.Seat, Zone: a.server.Zone,
 		Promote: a.server.Promote, ReplaceData: a.replace, FromBackup: a.copy.id != "", DryRun: dryRun}
-	for end := time.Now().Add(max(a.wait, time.Minute)); ; {
-		reply, err := client.AddServer(ctx, a.product, ask)
-		var refused *api.Error
-		if !errors.As(err, &refused) || refused.Code != api.Stale || time.Now().After(end) {
-			return reply, err
-		}
-		if refused.Plan != 0 {
+	var reply api.AddServerReply
+	err := c.repeat(ctx, max(a.wait, time.Minute), func(line *progressLine) (again bool, err error) {
+		reply, err = client.AddServer(ctx, a.product, ask)
+		if refused, is := errors.AsType[*api.Error](err); is && refused.Code == api.Stale && refused.Plan != 0 {
 			if state, err := client.Plan(ctx, refused.Plan, 0); err == nil && state.Open != nil {
 				line.show("waits for " + console.Progress(*state.Open))
 			}
 		}
-		if !retry.Sleep(ctx, arrivalEvery) {
-			return reply, ctx.Err()
-		}
-	}
+		return hasCode(err, api.Stale), err
+	})
+	return reply, err
 }
 
 func (c *cli) confirmAddition(ctx context.Context, a addition, losesData bool) error {

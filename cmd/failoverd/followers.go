@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,7 +14,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
@@ -155,12 +155,8 @@ func waitFor(now, before api.Followers, product string, epoch uint64) (moved int
 	return moved, missing
 }
 
-const (
-	// askFollowersEvery is how often the leader is asked while a command waits.
-	askFollowersEvery = 500 * time.Millisecond
-	// reportWithin is how soon after a switchover every web server that moved has reported, also to a new leader.
-	reportWithin = 15 * time.Second
-)
+// reportWithin is how soon after a switchover every web server that moved has reported, also to a new leader.
+const reportWithin = 15 * time.Second
 
 // awaitFollowers checks which web servers there are before a switchover, and returns what waits for them after it.
 func (c *cli) awaitFollowers(ctx context.Context, product string, enough share,
@@ -181,29 +177,32 @@ func (c *cli) awaitFollowers(ctx context.Context, product string, enough share,
 			withHint("\"failoverd followers\" lists them; without --wait-followers the switchover waits for none")
 	}
 	return func(ctx context.Context, plan promote.Plan) error {
-		began, line := time.Now(), c.newProgressLine()
-		defer line.end()
-		for {
+		w, began := &leaderWait{every: pollEvery, limit: o.wait, silence: o.wait}, time.Now()
+		var moved int
+		var missing []api.Follower
+		var unanswered error
+		reached := func() bool { return unanswered == nil && moved > 0 && enough.reached(moved, moved+len(missing)) }
+		err := c.await(ctx, w, func() (pollResult, error) {
 			now, err := client.Followers(ctx, product)
-			moved, missing := waitFor(now, before, product, plan.Epoch)
-			text := fmt.Sprintf("%d of %s run on epoch %d", moved, several(moved+len(missing), "web server"), plan.Epoch)
-			over := ctx.Err() != nil || time.Since(began) > o.wait
-			switch {
-			case err == nil && moved > 0 && enough.reached(moved, moved+len(missing)) && (over || now.Complete || time.Since(began) > reportWithin):
-				line.end()
-				if o.output == asTable {
-					c.println(text)
-				}
-				return nil
-			case over:
-				return stayedBehind(plan, moved, missing, err)
-			case err == nil:
-				line.show(text)
-			case !api.IsRetryable(err):
-				return err
+			moved, missing = waitFor(now, before, product, plan.Epoch)
+			if unanswered = err; err != nil {
+				return pendingIfRetryable(err)
 			}
-			retry.Sleep(ctx, askFollowersEvery)
+			w.show(fmt.Sprintf("%d of %s run on epoch %d", moved, several(moved+len(missing), "web server"), plan.Epoch))
+			if reached() && (now.Complete || time.Since(began) > reportWithin) {
+				return ended, nil
+			}
+			return pending, nil
+		})
+		switch _, gaveUp := errors.AsType[*exitError](err); {
+		case !reached() && gaveUp: // the switchover is done, so this is no unknown outcome
+			return stayedBehind(plan, moved, missing, unanswered)
+		case !reached():
+			return err
+		case o.output == asTable:
+			c.println(w.waitsFor)
 		}
+		return nil
 	}, nil
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
@@ -107,7 +105,13 @@ func (c *cli) removeHost(ctx context.Context, client *api.Client, r hostRemoval)
 	}
 	preview := r.RemoveHostRequest
 	preview.DryRun = true
-	plan, err := c.awaitRemoval(ctx, client, preview)
+	var plan api.HostRemoval
+	err := c.repeat(ctx, c.refusalTimeout(), func(line *progressLine) (again bool, err error) {
+		if plan, err = client.RemoveHost(ctx, preview); hasCode(err, api.Stale) {
+			line.show("waiting: " + err.Error())
+		}
+		return hasCode(err, api.Stale), err
+	})
 	if err != nil {
 		return plan, err
 	}
@@ -128,11 +132,9 @@ func (c *cli) removeHost(ctx context.Context, client *api.Client, r hostRemoval)
 		return plan, err
 	}
 	r.Name = host.Name + "@" + host.Address // and no other host that gets the name meanwhile
-	done, err := c.awaitRemoval(ctx, client, r.RemoveHostRequest)
+	done, err := c.awaitRemoval(ctx, client, host.Name, r.RemoveHostRequest)
 	if err != nil {
-		cause := explainError(ctx, err)
-		return done, &exitError{code: exitUnknown, message: "the removal of " + host.Name + " is not finished: " + cause.message,
-			reasons: cause.reasons, hint: strings.TrimPrefix(cause.hint+"; the same command continues from here", "; ")}
+		return done, err
 	}
 	c.sayNotes(done.Notes, plan.Notes)
 	c.printf("%s is removed\n", host.Name)
@@ -161,27 +163,24 @@ func (c *cli) saySecrets(r api.HostRemoval) {
 // removalTimeout is how long the plans of a removal may take.
 const removalTimeout = 5 * time.Minute
 
-// awaitRemoval repeats the request until it is done, or has shown its steps. It bears with a refusal that may pass, and with an election.
-func (c *cli) awaitRemoval(ctx context.Context, client *api.Client, ask api.RemoveHostRequest) (api.HostRemoval, error) {
-	said, all, refusals := "", newPatience(c.limit(removalTimeout)), newPatience(c.refusalTimeout())
-	for {
-		now, err := client.RemoveHost(ctx, ask)
-		switch passes := errors.Is(err, journal.ErrStale) || !ask.DryRun && api.IsRetryable(err); {
-		case passes && !refusals.over():
-			now.Waits = err.Error()
-		case err != nil, now.Done, ask.DryRun:
-			return now, err
-		case all.over():
-			return now, exitf(exitUnknown, "after %s it waits for this: %s", all.limit, now.Waits)
-		default:
-			refusals.renew()
+// awaitRemoval repeats the request until it is done. It bears with a refusal that may pass, and with an election.
+func (c *cli) awaitRemoval(ctx context.Context, client *api.Client, name string, ask api.RemoveHostRequest) (api.HostRemoval, error) {
+	w := &leaderWait{work: "the removal of " + name, hint: "the same command continues from here", every: pollEvery,
+		limit: c.limit(removalTimeout), silence: c.refusalTimeout()}
+	var now api.HostRemoval
+	err := c.await(ctx, w, func() (_ pollResult, err error) {
+		switch now, err = client.RemoveHost(ctx, ask); {
+		case hasCode(err, api.Stale) || api.IsRetryable(err):
+			return pending, err
+		case err != nil: // earlier steps may have been taken, so this is no plain refusal
+			cause := explainError(ctx, err)
+			return ended, &exitError{code: exitUnknown, message: w.work + " is not finished: " + cause.message, reasons: cause.reasons,
+				hint: strings.TrimPrefix(cause.hint+"; "+w.hint, "; ")}
+		case now.Done:
+			return ended, nil
 		}
-		if now.Waits != said {
-			said = now.Waits
-			c.say("  … ", said)
-		}
-		if !retry.Sleep(ctx, arrivalEvery) {
-			return now, ctx.Err()
-		}
-	}
+		c.sayWaiting(w, now.Waits)
+		return pending, nil
+	})
+	return now, err
 }

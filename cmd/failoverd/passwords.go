@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -10,7 +10,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
@@ -52,7 +51,7 @@ Exit codes: 0 done, 3 refused, 4 not finished.`,
 			if err := c.confirmUnless(ctx, yes, question); err != nil {
 				return err
 			}
-			return c.rotatePasswords(ctx, client, args[0], newPatience(wait))
+			return c.rotatePasswords(ctx, client, args[0], wait)
 		}),
 	}
 	yesFlag(cmd, &yes)
@@ -61,46 +60,35 @@ Exit codes: 0 done, 3 refused, 4 not finished.`,
 }
 
 // rotatePasswords asks the leader for one step after the other, until the rotation is done.
-func (c *cli) rotatePasswords(ctx context.Context, client *api.Client, product string, progress *patience) error {
-	line := c.newProgressLine()
-	defer line.end()
-	unfinished := func(why string) error {
-		return exitf(exitUnknown, "the rotation is not finished, so former passwords may still log in: %s", withoutControls(why)).
-			withHint("\"failoverd passwords rotate %s\" continues it", product)
-	}
+func (c *cli) rotatePasswords(ctx context.Context, client *api.Client, product string, limit time.Duration) error {
+	w := &leaderWait{work: "the rotation", every: rotationPause, limit: limit, sinceProgress: true,
+		hint: fmt.Sprintf("former passwords may still log in: \"failoverd passwords rotate %s\" continues it", product)}
 	var sofar api.Rotation
-	for leader := newPatience(c.limit(leaderReturns)); !sofar.Done; {
+	return c.await(ctx, w, func() (pollResult, error) {
 		now, err := client.RotatePasswords(ctx, product, sofar)
-		if answer, is := errors.AsType[*api.Error](err); is && codeOf(answer.Code) == exitUsage ||
-			is && (answer.Code == api.Refused || answer.Code == api.Forbidden) {
-			return err
-		}
-		if err != nil && (ctx.Err() != nil || leader.over()) {
-			return unfinished(explainError(ctx, err).message)
+		if hasCode(err, api.BadRequest, api.NotFound, api.Refused, api.Forbidden) {
+			return ended, err
 		} else if err != nil {
-			retry.Sleep(ctx, rotationPause)
-			continue
+			return pending, err
 		}
-		leader.renew()
 		for _, server := range now.Cleared {
 			if now.ID != sofar.ID || !slices.Contains(sofar.Cleared, server) {
-				line.end()
+				w.line.end()
 				c.printf("%s %s has the new passwords, and no session from before\n", c.paint(console.Good, "✓"), server)
-				progress.renew()
+				w.advanced()
 			}
 		}
-		if sofar = now; now.Waiting == "" {
-			continue
+		switch sofar = now; {
+		case now.Done:
+			w.line.end()
+			c.printf("%s: the new passwords log in at every server, and the former ones at none\n", product)
+			return ended, nil
+		case now.Waiting == "":
+			return pollAgain, nil
 		}
-		if progress.over() {
-			return unfinished(now.Waiting)
-		}
-		line.show(withoutControls(now.Waiting))
-		retry.Sleep(ctx, rotationPause)
-	}
-	line.end()
-	c.printf("%s: the new passwords log in at every server, and the former ones at none\n", product)
-	return nil
+		w.show(withoutControls(now.Waiting))
+		return pending, nil
+	})
 }
 
 // rotationPause is the time between two tries of a step that has to wait.

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"fmt"
+	"cmp"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +13,8 @@ const (
 	frozenAfter = 3 * time.Second
 	// leaderReturns is how long an order is followed while no leader answers.
 	leaderReturns = 30 * time.Second
+	// refusalPasses is how long a refused request is repeated. Most reasons pass, such as an outdated status probe.
+	refusalPasses = 30 * time.Second
 	// serverSilence is how long a MySQL server may give no sign of life during a backup or a restore.
 	serverSilence = 30 * time.Second
 	// inputSilence is how long a pipe on standard input may stay open without sending anything.
@@ -21,6 +23,9 @@ const (
 
 // limit returns one of these limits, shortened if a test is in a hurry.
 func (s streams) limit(d time.Duration) time.Duration { return d / time.Duration(max(s.hurry, 1)) }
+
+// refusalTimeout returns refusalPasses, or what a test has set.
+func (s streams) refusalTimeout() time.Duration { return cmp.Or(s.retryFor, refusalPasses) }
 
 // patience tells when nothing has happened for too long.
 type patience struct {
@@ -55,19 +60,10 @@ func (s *standstill) check() error {
 	return nil
 }
 
-// patience begins the wait. Unless the flag was given, it outlasts the timeout of the work itself.
-func (s *standstill) patience(timeout time.Duration) *patience {
+// limit returns the flag's value. Unless the flag was given, it outlasts the timeout of the work itself.
+func (s *standstill) limit(timeout time.Duration) time.Duration {
 	if s.cmd.Flags().Changed("wait") {
-		return newPatience(s.wait)
+		return s.wait
 	}
-	return newPatience(max(s.wait, 2*timeout))
-}
-
-// stoodStill is the error of work that has got no further within p. where says what it waits for.
-func stoodStill(work string, p *patience, where string) *exitError {
-	text := fmt.Sprintf("%s has got no further for %s, and goes on without this command", work, p.limit)
-	if where != "" {
-		text += ": " + where
-	}
-	return &exitError{code: exitUnknown, message: text}
+	return max(s.wait, 2*timeout)
 }

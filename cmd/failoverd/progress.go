@@ -60,6 +60,7 @@ func (p *progressLine) end() {
 	defer p.mu.Unlock()
 	if p.terminal && p.width > 0 {
 		fmt.Fprint(unfiltered(p.out), "\r"+strings.Repeat(" ", p.width)+"\r")
+		p.said = ""
 	}
 	p.width = 0
 }

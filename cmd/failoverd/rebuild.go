@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
@@ -184,25 +183,14 @@ func (c *cli) rejoin(ctx context.Context, product string, to api.CopyInstead, id
 	return nil
 }
 
-// The watchers see a server that they can log in to again within their next rounds.
-const (
-	toldTimeout = 30 * time.Second
-	toldEvery   = 500 * time.Millisecond
-)
-
-// reportRestored retries the request until the watchers have probed the restored server.
+// reportRestored repeats the request until the watchers have probed the restored server, which they do within their next rounds.
 func (c *cli) reportRestored(ctx context.Context, client *api.Client, product string, ask api.RebuildRequest) (api.PlanReply, error) {
-	for end := time.Now().Add(c.refusalTimeout()); ; {
-		reply, err := client.Rebuild(ctx, product, ask)
-		var refused *api.Error
-		waits := api.IsRetryable(err) || errors.As(err, &refused) && (refused.Code == api.Refused || refused.Code == api.Stale)
-		if err == nil || !waits || time.Now().After(end) {
-			return reply, err
-		}
-		if !retry.Sleep(ctx, toldEvery) {
-			return reply, ctx.Err()
-		}
-	}
+	var reply api.PlanReply
+	err := c.repeat(ctx, c.refusalTimeout(), func(*progressLine) (again bool, err error) {
+		reply, err = client.Rebuild(ctx, product, ask)
+		return api.IsRetryable(err) || hasCode(err, api.Refused, api.Stale), err
+	})
+	return reply, err
 }
 
 // restoreInto is restore, with hints for a server of a chain. It returns the snapshot's name.

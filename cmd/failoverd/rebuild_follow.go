@@ -14,13 +14,14 @@ import (
 const rebuildResumes = 15 * time.Second
 
 // nextRebuild waits for the plan that continues a rebuild which gave way to another repair. It returns 0 if none comes until end.
-func (c *cli) nextRebuild(ctx context.Context, client *api.Client, gaveWay *journal.Entry, end time.Time) uint64 {
+func (c *cli) nextRebuild(ctx context.Context, client *api.Client, gaveWay *journal.Entry, end time.Time) (next uint64) {
 	idle := newPatience(c.limit(rebuildResumes))
-	for time.Now().Before(end) && !idle.over() {
+	_ = c.repeat(ctx, time.Until(end), func(*progressLine) (again bool, _ error) { // after Ctrl-C there is no next plan
 		status, _ := client.StatusOf(ctx, false, api.Filter{Products: []string{gaveWay.Product}}) // without an answer, idle runs out
 		for _, p := range status.Products {
 			if p.Open != nil && p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == gaveWay.To {
-				return p.Open.Plan.ID
+				next = p.Open.Plan.ID
+				return false, nil
 			}
 			if p.Open != nil || cloneGoesOn(p, gaveWay.To) {
 				idle.renew()
@@ -29,16 +30,13 @@ func (c *cli) nextRebuild(ctx context.Context, client *api.Client, gaveWay *jour
 		history, _ := client.History(ctx, gaveWay.Product, 0)
 		for _, e := range history {
 			if e.Plan > gaveWay.Plan && e.What == gaveWay.What && e.To == gaveWay.To {
-				return e.Plan
+				next = e.Plan
+				return false, nil
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return 0
-		case <-time.After(500 * time.Millisecond):
-		}
-	}
-	return 0
+		return !idle.over(), nil
+	})
+	return next
 }
 
 // cloneGoesOn says that the server's clone has begun, and that no person is asked to request it again.

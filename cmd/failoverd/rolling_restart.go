@@ -9,7 +9,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -67,7 +66,7 @@ Exit codes: 0 done, 1 stopped or cancelled, 3 refused, 4 still running.`,
 				c.printf("\"failoverd rolling-restart %s --last\" follows it\n", product)
 				return nil
 			}
-			return c.followRolling(ctx, client, product, r, still.patience(r.Timeout.Std()), o.output)
+			return c.followRolling(ctx, client, product, r, still.limit(r.Timeout.Std()), o.output)
 		},
 	}
 	f := cmd.Flags()
@@ -141,37 +140,37 @@ func (c *cli) printRolling(product string, r api.RollingReply) {
 }
 
 // followRolling says what happens until the rolling restart no longer runs. The error says how it ended.
-func (c *cli) followRolling(ctx context.Context, client *api.Client, product string, r api.Rolling, progress *patience,
+func (c *cli) followRolling(ctx context.Context, client *api.Client, product string, r api.Rolling, limit time.Duration,
 	output format) error {
-	line := c.newProgressLine()
-	defer line.end()
-	again := fmt.Sprintf("\"failoverd rolling-restart %s --last\" follows it again; --cancel ends it", product)
-	for leader := newPatience(c.limit(leaderReturns)); r.State == promote.RollingRunning; {
-		line.show(withoutControls(r.Waiting))
-		retry.Sleep(ctx, 250*time.Millisecond)
+	w := &leaderWait{work: "the rolling restart", every: pollEvery, limit: limit, sinceProgress: true,
+		hint: fmt.Sprintf("it goes on without this command: \"failoverd rolling-restart %s --last\" follows it again; --cancel ends it", product)}
+	err := c.await(ctx, w, func() (pollResult, error) {
+		if r.State != promote.RollingRunning {
+			return ended, nil
+		}
 		now, err := client.LastRollingRestart(ctx, product)
 		switch {
-		case err != nil && ctx.Err() == nil && !leader.over():
-			continue
 		case err != nil:
-			return exitf(exitUnknown, "%s; the rolling restart goes on without this command", explainError(ctx, err).message).
-				withHint("%s", again)
+			return pending, err
 		case now.ID != r.ID:
-			return exitf(exitUnknown, "the rolling restart has ended, and %s began another", now.Actor).
+			return ended, exitf(exitUnknown, "the rolling restart has ended, and %s began another", now.Actor).
 				withHint("see \"failoverd history %s\"", product)
 		case now.Version != r.Version:
-			progress.renew()
-		case progress.over():
-			return stoodStill("the rolling restart", progress, withoutControls(now.Waiting)).withHint("%s", again)
+			w.advanced()
 		}
 		for _, news := range rollingNews(r.Rolling, now.Rolling) {
-			line.end()
+			w.line.end()
 			c.beside(output).println(news)
 		}
-		r = now
-		leader.renew()
+		if r = now; r.State != promote.RollingRunning {
+			return ended, nil
+		}
+		w.show(withoutControls(r.Waiting))
+		return pending, nil
+	})
+	if err != nil {
+		return err
 	}
-	line.end()
 	if output != asTable {
 		if err := c.encode(output, r); err != nil {
 			return err

@@ -10,7 +10,6 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/backup/wire"
-	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
 // snapshotCommands returns the subcommands of "backup" that take, list and maintain snapshots.
@@ -55,48 +54,33 @@ Exits with 4 when the watchers or the dump service stay silent meanwhile.`,
 	return c.remote(cmd)
 }
 
-// pollEvery is how often the progress of a running snapshot is polled.
-const pollEvery = 500 * time.Millisecond
-
 // followSnapshot waits until the requested snapshot is taken. It gives up when nobody has been at work on it for as long as silence.
-func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product string, order uint64, wait, silence time.Duration,
+func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product string, order uint64, limit, silence time.Duration,
 	output format) error {
-	end, heard := time.Now().Add(wait), time.Now()
-	line := c.newProgressLine()
-	defer line.end()
-	client.RetryFor = 0 // this loop asks again
-	hint := fmt.Sprintf("it goes on by itself: \"failoverd status %s\" and \"failoverd backup ls %s\" show what came of it", product, product)
-	for {
+	w := &leaderWait{work: "the snapshot", every: pollEvery, limit: limit, silence: max(silence, 1),
+		hint: fmt.Sprintf("it goes on by itself: \"failoverd status %s\" and \"failoverd backup ls %[1]s\" show what came of it", product)}
+	client.RetryFor = 0 // await asks again
+	return c.await(ctx, w, func() (pollResult, error) {
 		p, err := productStatus(ctx, client, product)
 		switch {
-		case ctx.Err() != nil:
-			return &exitError{code: exitUnknown, message: "interrupted", hint: hint}
 		case err != nil && !api.IsRetryable(err):
-			return err
+			return ended, err
 		case err == nil && p.Copies != nil && p.Copies.Done >= order:
-			line.end()
-			return c.snapshotDone(*p.Copies, output)
+			w.line.end()
+			return ended, c.snapshotDone(*p.Copies, output)
 		}
-		where := "the dump service has not begun it"
 		switch stalled := snapshotStalled(product, p.Copies, err); {
-		case stalled != nil && time.Since(heard) >= silence:
-			return stalled
 		case stalled != nil:
-			where = "waiting: " + stalled.message
+			return pending, stalled
+		case p.Copies.Running != nil:
+			w.show(progressText(p.Copies.Running.Bytes, p.Copies.Running.Of, time.Duration(p.Copies.Running.ForMs)*time.Millisecond))
+		case p.Copies.Waiting != "":
+			w.show("waiting: " + p.Copies.Waiting)
 		default:
-			heard = time.Now()
-			if running := p.Copies.Running; running != nil {
-				where = progressText(running.Bytes, running.Of, time.Duration(running.ForMs)*time.Millisecond)
-			} else if p.Copies.Waiting != "" {
-				where = "waiting: " + p.Copies.Waiting
-			}
+			w.show("the dump service has not begun it")
 		}
-		line.show(where)
-		if time.Now().After(end) {
-			return &exitError{code: exitUnknown, message: fmt.Sprintf("the snapshot is not finished after %s: %s", wait, where), hint: hint}
-		}
-		retry.Sleep(ctx, pollEvery)
-	}
+		return pending, nil
+	})
 }
 
 // snapshotStalled says why a requested snapshot cannot be followed, or returns nil. err is that of the request for the status.

@@ -249,49 +249,41 @@ func (c *cli) waitCommand() *cobra.Command {
 }
 
 // follow prints a plan's steps as they end, and turns its outcome into an exit code.
-func (c *cli) follow(ctx context.Context, client *api.Client, id uint64, wait time.Duration, output format) error {
-	end, leader := time.Now().Add(wait), newPatience(c.limit(leaderReturns))
+func (c *cli) follow(ctx context.Context, client *api.Client, id uint64, limit time.Duration, output format) error {
+	w, end := &leaderWait{limit: limit}, time.Now().Add(limit)
 	var seen progress
-	for resumed := false; ; {
-		left := time.Until(end)
-		state, err := client.Plan(ctx, id, min(max(left, 0), 500*time.Millisecond))
-		switch {
-		case ctx.Err() != nil:
-			return unfinished(id, "interrupted: the plan goes on by itself")
-		case api.IsRetryable(err) && (time.Now().After(end) || leader.over()):
-			return unfinished(id, fmt.Sprintf("the outcome of plan %d is unknown, and a leader goes on with it if it is open: %v", id, err))
-		case api.IsRetryable(err):
-			continue // Plan has retried already; a new leader continues with the plan
-		case err != nil:
-			return fmt.Errorf("plan %d: %w", id, err)
+	resumed := false
+	return c.await(ctx, w, func() (pollResult, error) {
+		w.work, w.hint = fmt.Sprintf("plan %d", id), fmt.Sprintf("it goes on without this command: \"failoverd wait %d\" follows it", id)
+		state, err := client.Plan(ctx, id, min(time.Until(end), 500*time.Millisecond))
+		if api.IsRetryable(err) {
+			return pending, err // a new leader continues with the plan
+		} else if err != nil {
+			return ended, fmt.Errorf("plan %d: %w", id, err)
 		}
-		leader.renew()
-		if output == asTable {
+		if w.line.end(); output == asTable {
 			c.printProgress(&seen, state)
 		}
+		if !state.Finished() {
+			w.waitsFor = console.Progress(*state.Open)
+			if state.Waiting != "" {
+				w.waitsFor += "; " + console.Waiting(state.Waiting, state.Underway)
+			}
+			w.hint += fmt.Sprintf("; \"failoverd explain %s\" shows what would let it go on", state.Open.Plan.Product)
+			return pending, nil
+		}
 		// A clone that went on meanwhile ends with a restart. The plan that resumes it may meet that in its first step.
-		e := state.Outcome
-		if state.Finished() && promote.Kind(e.What) == promote.Rebuild && (e.GaveWay || resumed && len(e.Phases) == 0) {
+		if e := state.Outcome; promote.Kind(e.What) == promote.Rebuild && (e.GaveWay || resumed && len(e.Phases) == 0) {
 			if output == asTable && e.GaveWay {
 				c.say("  … ", "another repair goes first, then the rebuild goes on")
 			}
 			if next := c.nextRebuild(ctx, client, e, end); next != 0 {
 				id, seen, resumed = next, progress{}, true
-				continue
+				return pollAgain, nil
 			}
 		}
-		if state.Finished() {
-			return c.finished(state, output)
-		}
-		if left <= 0 {
-			where := console.Progress(*state.Open)
-			if state.Waiting != "" {
-				where += "; " + console.Waiting(state.Waiting, state.Underway)
-			}
-			return exitf(exitUnknown, "plan %d is not finished after %s, and goes on without this command: %s", id, wait, where).
-				withHint("\"failoverd wait %d\" follows it; \"failoverd explain %s\" shows what would let it go on", id, state.Open.Plan.Product)
-		}
-	}
+		return ended, c.finished(state, output)
+	})
 }
 
 // progress is what was printed already.
@@ -341,8 +333,4 @@ func (c *cli) finished(state api.PlanState, output format) error {
 		c.printf("%s, in %s\n", c.paint(console.Good, text), console.Took(e.Ms))
 	}
 	return nil
-}
-
-func unfinished(id uint64, message string) error {
-	return &exitError{code: exitUnknown, message: message, hint: fmt.Sprintf("\"failoverd wait %d\" follows it", id)}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/host/printable"
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
@@ -110,14 +108,12 @@ func (r *roundTrip) switchTo(ctx context.Context, to string, epoch uint64) (time
 }
 
 // back makes the old master the master again. It asks again after a refusal: a busy server that was healthy may just have missed a probe.
-func (r *roundTrip) back(ctx context.Context, to string) (time.Duration, error) {
-	for end := time.Now().Add(r.wait); ; retry.Sleep(ctx, 200*time.Millisecond) {
-		outage, err := r.tryBack(ctx, to)
-		var refusal *api.Error
-		if !errors.As(err, &refusal) || refusal.Code != api.Refused || time.Now().After(end) {
-			return outage, err
-		}
-	}
+func (r *roundTrip) back(ctx context.Context, to string) (outage time.Duration, err error) {
+	err = r.repeat(ctx, r.wait, func(*progressLine) (bool, error) {
+		outage, err = r.tryBack(ctx, to)
+		return hasCode(err, api.Refused), err
+	})
+	return outage, err
 }
 
 // tryBack waits until the chain is healthy, and asks for the switchover.
@@ -136,26 +132,18 @@ func (r *roundTrip) tryBack(ctx context.Context, to string) (time.Duration, erro
 }
 
 // awaitHealthy waits until nothing is against a switchover.
-func (r *roundTrip) awaitHealthy(ctx context.Context) (api.Product, error) {
-	end := time.Now().Add(r.wait)
-	for {
-		p, err := productStatus(ctx, r.client, r.product)
-		against := p.RoundTripBlockers()
-		switch {
-		case err == nil && len(against) == 0:
-			return p, nil
-		case ctx.Err() != nil:
-			return p, errors.New("interrupted")
-		case err != nil && !api.IsRetryable(err):
-			return p, err
-		case time.Now().After(end) && err != nil:
-			return p, err
-		case time.Now().After(end):
-			return p, &exitError{code: exitRefused, message: fmt.Sprintf("the chain was not ready for the way back within %s", r.wait),
+func (r *roundTrip) awaitHealthy(ctx context.Context) (p api.Product, err error) {
+	err = r.repeat(ctx, r.wait, func(*progressLine) (bool, error) {
+		if p, err = productStatus(ctx, r.client, r.product); err != nil {
+			return api.IsRetryable(err), err
+		}
+		if against := p.RoundTripBlockers(); len(against) > 0 {
+			return true, &exitError{code: exitRefused, message: fmt.Sprintf("the chain was not ready for the way back within %s", r.wait),
 				reasons: against}
 		}
-		retry.Sleep(ctx, 200*time.Millisecond)
-	}
+		return false, nil
+	})
+	return p, err
 }
 
 // makeCandidate makes the named server the candidate, unless it is already, or is a fallback, which needs no such step.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/verify"
@@ -64,7 +63,7 @@ Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything
 				state, err = client.Verification(ctx, product)
 			default:
 				state, err = c.compareData(ctx, client, product, api.VerifyRequest{Load: load, Timeout: topology.Duration(timeout)},
-					still.patience(timeout))
+					still.limit(timeout))
 			}
 			if err != nil {
 				return err
@@ -91,7 +90,7 @@ Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything
 
 // compareData starts a comparison, or joins the one under way, and waits for its end.
 func (c *cli) compareData(ctx context.Context, client *api.Client, product string, ask api.VerifyRequest,
-	progress *patience) (api.VerifyState, error) {
+	limit time.Duration) (api.VerifyState, error) {
 	state, err := client.Verify(ctx, product, ask)
 	if err != nil {
 		return state, err
@@ -100,29 +99,28 @@ func (c *cli) compareData(ctx context.Context, client *api.Client, product strin
 	if !state.Started {
 		fmt.Fprintf(c.err, "following the comparison that %s started at %s, with its settings\n", state.Running.Actor, at(began))
 	}
-	line := c.newProgressLine()
-	defer line.end()
-	again := fmt.Sprintf("\"failoverd verify %s\" follows it again; --cancel stops it, --last shows the result", product)
-	for was := *state.Running; state.Running != nil && state.Running.Began.Equal(began); {
-		now := *state.Running
-		if now.Rows != was.Rows || now.Tables != was.Tables {
-			was = now
-			progress.renew()
-		}
-		if progress.over() {
-			return state, stoodStill("the comparison", progress, comparisonProgress(&now)).withHint("%s", again)
-		}
-		line.show(comparisonProgress(&now))
-		retry.Sleep(ctx, 250*time.Millisecond)
+	w := &leaderWait{work: "the comparison", every: pollEvery, limit: limit, sinceProgress: true, hint: fmt.Sprintf(
+		"it goes on without this command: \"failoverd verify %s\" follows it again; --cancel stops it, --last shows the result", product)}
+	was := *state.Running
+	err = c.await(ctx, w, func() (pollResult, error) {
 		if state, err = client.Verification(ctx, product); err != nil {
-			return state, exitf(exitUnknown, "%s; the comparison may still be running", explainError(ctx, err).message).withHint("%s", again)
+			return pending, err
 		}
-	}
-	if state.Last == nil || !state.Last.Began.Equal(began) {
-		return state, exitf(exitUnknown, "the comparison ended without a result: its watcher lost the leadership").
+		switch now := state.Running; {
+		case now != nil && now.Began.Equal(began):
+			if now.Rows != was.Rows || now.Tables != was.Tables {
+				was = *now
+				w.advanced()
+			}
+			w.show(comparisonProgress(now))
+			return pending, nil
+		case state.Last != nil && state.Last.Began.Equal(began):
+			return ended, nil
+		}
+		return ended, exitf(exitUnknown, "the comparison ended without a result: its watcher lost the leadership").
 			withHint("run \"failoverd verify %s\" again", product)
-	}
-	return state, nil
+	})
+	return state, err
 }
 
 func comparisonProgress(r *verify.Running) string {

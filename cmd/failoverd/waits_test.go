@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -272,4 +274,46 @@ func TestAnOrderThatCannotBeFollowedSaysThatItGoesOn(t *testing.T) {
 		})
 	}
 	all.Wait()
+}
+
+func TestAwaitEndsWithExitCode4UnlessTheWorkEnds(t *testing.T) {
+	lost, refused := fmt.Errorf("%w: w1", api.ErrUnreachable), api.Errorf(api.Refused, "no")
+	for name, c := range map[string]struct {
+		// poll gets the time since the wait began. The limit is a minute.
+		poll func(w *leaderWait, spent time.Duration, interrupt func()) (pollResult, error)
+		code int
+		says string
+		took time.Duration
+	}{
+		"a new leader answers in time": {func(_ *leaderWait, spent time.Duration, _ func()) (pollResult, error) {
+			if spent < leaderReturns {
+				return pendingIfRetryable(lost)
+			}
+			return pendingIfRetryable(refused)
+		}, exitRefused, "no", leaderReturns},
+		"no leader returns": {func(*leaderWait, time.Duration, func()) (pollResult, error) { return pending, lost },
+			exitUnknown, "the outcome of the work is unknown: no watcher answers: w1", leaderReturns + time.Second},
+		"the limit counts from the last progress": {func(w *leaderWait, spent time.Duration, _ func()) (pollResult, error) {
+			if w.show("db3"); spent <= time.Hour {
+				w.advanced()
+			}
+			return pending, nil
+		}, exitUnknown, "the work has got no further for 1m0s: db3", time.Hour + 61*time.Second},
+		"Ctrl-C breaks a request off": {func(_ *leaderWait, _ time.Duration, interrupt func()) (pollResult, error) {
+			interrupt()
+			return ended, context.Canceled
+		}, exitUnknown, "interrupted before the end of the work", 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			w, began := &leaderWait{work: "the work", every: time.Second, limit: time.Minute, sinceProgress: true}, time.Now()
+			err := (&cli{streams: streams{err: io.Discard}}).await(ctx, w, func() (pollResult, error) {
+				return c.poll(w, time.Since(began), interrupt)
+			})
+			assert.Equal(t, c.code, explainError(ctx, err).code, name)
+			assert.EqualError(t, err, c.says, name)
+			assert.Equal(t, c.took, time.Since(began), name)
+		})
+	}
 }

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/retry"
+)
+
+// pollEvery is how often the leader is asked while a command waits.
+const pollEvery = 300 * time.Millisecond
+
+// leaderWait describes a command's wait for work that the leader does.
+type leaderWait struct {
+	// work names it, such as "the rolling restart". hint says how to go on if the command ends before the work.
+	work, hint string
+	// every is the pause between two polls. A long poll needs none.
+	every time.Duration
+	// limit counts from the start of the wait. With sinceProgress it counts from the last call of advanced.
+	limit         time.Duration
+	sinceProgress bool
+	// silence is how long polls may fail in a row, leaderReturns if it is 0.
+	silence time.Duration
+
+	// waitsFor is what the work waits for, as the last poll has set it.
+	waitsFor string
+	line     *progressLine
+	progress *patience
+}
+
+// pollResult tells await how to go on after a poll.
+type pollResult int
+
+const (
+	// pending asks for another poll after the pause. With an error, the poll got no answer.
+	pending pollResult = iota
+	// pollAgain asks for another poll at once, even if the limit is over.
+	pollAgain
+	// ended ends the wait with the poll's error, or with nil.
+	ended
+)
+
+// pendingIfRetryable is the result of a poll that failed: it is repeated only while no leader can be reached.
+func pendingIfRetryable(err error) (pollResult, error) {
+	if api.IsRetryable(err) {
+		return pending, err
+	}
+	return ended, err
+}
+
+// await polls until the work has ended. After Ctrl-C, without a leader, and at the limit it returns an error with the exit code 4.
+func (c *cli) await(ctx context.Context, w *leaderWait, poll func() (pollResult, error)) error {
+	w.line, w.progress = c.newProgressLine(), newPatience(w.limit)
+	defer w.line.end()
+	for answers := newPatience(cmp.Or(w.silence, c.limit(leaderReturns))); ; {
+		result, err := poll()
+		if err == nil {
+			answers.renew()
+		}
+		switch {
+		case result == ended && (err == nil || ctx.Err() == nil):
+			return err
+		case ctx.Err() != nil:
+			return w.unfinished("interrupted before the end of %s", w.work)
+		case result == pollAgain:
+			continue
+		case err != nil && (answers.over() || w.progress.over()):
+			return w.unanswered(ctx, err)
+		case err != nil:
+			w.line.show("waiting: " + err.Error())
+		case w.progress.over():
+			return w.late()
+		}
+		retry.Sleep(ctx, w.every)
+	}
+}
+
+// advanced notes that the work got further.
+func (w *leaderWait) advanced() { w.progress.renew() }
+
+// show puts what the work waits for on the progress line.
+func (w *leaderWait) show(waitsFor string) {
+	w.waitsFor = waitsFor
+	w.line.show(waitsFor)
+}
+
+// sayWaiting prints what the work waits for on a line of its own, if that has changed.
+func (c *cli) sayWaiting(w *leaderWait, waitsFor string) {
+	if w.line.end(); waitsFor != w.waitsFor {
+		c.say("  … ", waitsFor)
+	}
+	w.waitsFor = waitsFor
+}
+
+// unanswered is the error of a wait whose polls keep failing. A poll may have its own words for that.
+func (w *leaderWait) unanswered(ctx context.Context, err error) error {
+	if own, is := errors.AsType[*exitError](err); is {
+		return own
+	}
+	cause := explainError(ctx, err)
+	unknown := w.unfinished("the outcome of %s is unknown: %s", w.work, cause.message)
+	unknown.reasons = cause.reasons
+	return unknown
+}
+
+// late is the error of a wait that has reached its limit.
+func (w *leaderWait) late() error {
+	state := "is not finished after"
+	if w.sinceProgress {
+		state = "has got no further for"
+	}
+	return w.unfinished("%s %s %s%s", w.work, state, w.limit, strings.TrimSuffix(": "+w.waitsFor, ": "))
+}
+
+func (w *leaderWait) unfinished(format string, args ...any) *exitError {
+	return exitf(exitUnknown, format, args...).withHint("%s", w.hint)
+}
+
+// repeat calls try until it no longer asks for that, or the limit is over, and returns its last error. It is for requests
+// whose refusal may pass.
+func (c *cli) repeat(ctx context.Context, limit time.Duration, try func(*progressLine) (again bool, err error)) error {
+	line := c.newProgressLine()
+	defer line.end()
+	for end := time.Now().Add(limit); ; {
+		if again, err := try(line); !again || time.Now().After(end) {
+			return err
+		}
+		if !retry.Sleep(ctx, pollEvery) {
+			return ctx.Err()
+		}
+	}
+}
+
+// hasCode reports whether err is a watcher's answer with one of the codes.
+func hasCode(err error, codes ...api.Code) bool {
+	answer, is := errors.AsType[*api.Error](err)
+	return is && slices.Contains(codes, answer.Code)
+}
