@@ -90,6 +90,7 @@ func accepted(line manualLine) error {
 	}
 	root := newRootCommand(&cli{})
 	root.InitDefaultCompletionCmd()
+	root.InitDefaultHelpCmd()
 	cmd, rest, err := root.Find(args)
 	if err != nil {
 		return err

@@ -44,7 +44,7 @@ func (r *hostRemoval) note(format string, args ...any) {
 func (s *Service) RemoveHost(ctx context.Context, by Caller, ask api.RemoveHostRequest) (api.HostRemoval, error) {
 	if s.installation == nil {
 		return api.HostRemoval{}, api.Errorf(api.Refused, "the hosts of this installation were set up with files, and have not enrolled").
-			WithHelp("use \"failoverd apply\", \"failoverd watchers remove\" and \"failoverd tls revoke\": see docs/hosts.md")
+			WithHelp("use \"failoverd apply\", \"failoverd watchers remove\" and \"failoverd tls revoke\": see docs/manual-setup.md")
 	}
 	if err := s.checkMembers(journal.Revocation{}); err != nil {
 		return api.HostRemoval{}, err

@@ -3,6 +3,7 @@ package rewind
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -23,13 +24,18 @@ func TestVersionsThatWereTried(t *testing.T) {
 func TestEveryKindHasTrialsAndIsInTheManual(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/rewind.md")
 	require.NoError(t, err)
-	rows := ""
+	var listed []string
 	for _, k := range kinds {
 		assert.NotEmpty(t, trials[k.name], k.name)
-		rows += fmt.Sprintf("| %s | %s |\n", k.name, k.on)
+		name := strings.ReplaceAll(strings.TrimPrefix(k.name, "ALTER TABLE: "), ", ", "/")
+		if k.on != triedSeries {
+			name += fmt.Sprintf(" (%s only)", k.on)
+		}
+		listed = append(listed, name)
 	}
 	assert.Len(t, trials, len(kinds))
-	assert.Contains(t, string(manual), "|---|---|\n"+rows+"\n")
+	words := strings.Fields(strings.NewReplacer("\n- in an `ALTER TABLE`:", " ", "\n- ", " ").Replace(string(manual)))
+	assert.Contains(t, strings.Join(words, " "), "roll back: "+strings.Join(listed, ", ")+".")
 }
 
 func allowed(d dialect, sql string, on series) error {

@@ -52,9 +52,15 @@ func codeBlock(t *testing.T, page, language, containing string) string {
 }
 
 // pageCommands are the commands of the set-up. There are at most ten, and none edits a file.
-func pageCommands(t *testing.T, page string) (lines []line) {
+func pageCommands(t *testing.T, page string) []line {
 	t.Helper()
-	for text := range strings.Lines(codeBlock(t, page, "sh", "failoverd init")) {
+	return blockCommands(t, page, "failoverd init")
+}
+
+// blockCommands is pageCommands for the first block that contains a text.
+func blockCommands(t *testing.T, page, containing string) (lines []line) {
+	t.Helper()
+	for text := range strings.Lines(codeBlock(t, page, "sh", containing)) {
 		if text = strings.TrimSpace(text); text != "" && !strings.HasPrefix(text, "#") {
 			parts := prompt.FindStringSubmatch(text)
 			l := line{host: parts[1], command: parts[2]}
@@ -70,7 +76,7 @@ func pageCommands(t *testing.T, page string) (lines []line) {
 func TestThePageHasTenCommandsAtMostAndEditsNoFile(t *testing.T) {
 	assert.NotEmpty(t, pageCommands(t, firstPage))
 	assert.NotEmpty(t, pageCommands(t, disasterPage))
-	assert.NotEmpty(t, pageCommands(t, smallPage))
+	assert.NotEmpty(t, blockCommands(t, firstPage, initWithoutBucket))
 }
 
 func (t *trial) setUpAsThePageSays() { t.typeCommands(pageCommands(t.T, firstPage)) }

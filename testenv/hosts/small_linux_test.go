@@ -7,7 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-const smallPage = "../../docs/small.md"
+// initWithoutBucket finds the commands for three hosts in firstPage.
+const initWithoutBucket = "failoverd init --store file://"
 
 // asRoot begins a script that has no certificate but those of its host.
 const asRoot = "unset FAILOVERD_ENDPOINTS FAILOVERD_CA FAILOVERD_CERT FAILOVERD_KEY; "
@@ -18,7 +19,7 @@ func threeHosts(t *trial) {
 	t.run(t.db(1), "install -d -o failoverd -g failoverd /mnt/store")
 	t.each(t.site.Hosts, "mkdir /srv/failoverd")
 	t.each(t.chain, "echo '/mnt/store /srv/failoverd none bind 0 0' >>/etc/fstab; mount /srv/failoverd")
-	t.typeCommands(pageCommands(t.T, smallPage))
+	t.typeCommands(blockCommands(t.T, firstPage, initWithoutBucket))
 	t.note("%s", t.setUp)
 
 	said, err := t.try(t.desk(), "failoverd token create --role watcher | failoverd enroll --yes -")

@@ -61,7 +61,7 @@ func (h *host) checkStoreIsShared(grant *api.Grant, pin string) error {
 	case h.is(journal.WatcherHost), h.is(journal.DumpHost) && h.BackupStore == "":
 		return refusef("the store %s is not shared with the watchers: this host sees neither their %s there, nor the file %s",
 			dir, publish.HeadKey, filepath.Base(storeMark(dir, pin))).
-			WithHelp("mount the watchers' file system at %s, and repeat this command: the token stays valid. See docs/small.md", dir)
+			WithHelp("mount the watchers' file system at %s, and repeat this command: the token stays valid. See docs/getting-started.md", dir)
 	case !h.is(journal.DumpHost):
 		grant.Store = ""
 	}

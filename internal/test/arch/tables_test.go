@@ -1,7 +1,6 @@
 package arch
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -57,9 +56,9 @@ func between(t *testing.T, text, name, body string) string {
 // rulesTable is the manual's table of verdicts: their meaning, failoverd's action, and a person's.
 func rulesTable() string {
 	var b strings.Builder
-	b.WriteString("| # | verdict | what it means | failoverd | you |\n|--:|---|---|---|---|\n")
-	for i, r := range topology.Rules {
-		fmt.Fprintf(&b, "| %d | `%s` | %s | %s | %s |\n", i+1, r.Name, cell(r.Why), r.Action, cmp.Or(cell(r.Do), "–"))
+	b.WriteString("| verdict | what it means | what you do |\n|---|---|---|\n")
+	for _, r := range topology.Rules {
+		fmt.Fprintf(&b, "| `%s` (%s) | %s | %s |\n", r.Name, r.Action, cell(r.Why), cell(r.Do))
 	}
 	return b.String()
 }
