@@ -19,7 +19,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          manual: docs/monitoring.md#disk-space
+          manual: docs/operations.md#handle-a-full-disk
           summary: "Watcher {{ $labels.watcher }} cannot store journal entries"
           description: Its disk is full or stuck, and it does not count for a majority. failoverd watchers shows the error.
 
@@ -28,7 +28,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          manual: docs/monitoring.md#disk-space
+          manual: docs/operations.md#handle-a-full-disk
           summary: "Watcher {{ $labels.watcher }} has less than 10% of its disk free"
           description: A watcher with a full disk does not count for a majority. Free some space.
 
@@ -37,7 +37,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          manual: docs/monitoring.md#disk-space
+          manual: docs/operations.md#handle-a-full-disk
           summary: "{{ $labels.product }}: {{ $labels.server }} has less than 10% of a disk free"
           description: "MySQL stops writing when a disk is full. failoverd status {{ $labels.product }} says which one it is."
 
