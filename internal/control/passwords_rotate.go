@@ -234,7 +234,7 @@ func (r *rotation) changeAt(ctx context.Context, master topology.Server) error {
 
 // clear ends what has logged in at a server with a former password. The replicas go first, so that their links are no longer among it.
 func (r *rotation) clear(ctx context.Context, server topology.Server) error {
-	if why := cmp.Or(whyNotClear(r.seen, server), r.backupsNeed(server)); why != "" {
+	if why := cmp.Or(r.awaitsReplacement(server), whyNotClear(r.seen, server), r.backupsNeed(server)); why != "" {
 		return waitError(why)
 	}
 	if err := r.checkLogins(ctx, server); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -86,4 +87,46 @@ func TestARotationIsResumedUnlessACertificateWasRevokedMeanwhile(t *testing.T) {
 	assert.Greater(t, anew.ID, begun.ID)
 	assert.Empty(t, anew.Cleared)
 	assert.Len(t, e.State().Passwords["shop"].Sets, 3)
+}
+
+// changed are servers that have taken the new passwords.
+type changed struct{ unchanging }
+
+func (changed) LogsIn(_ context.Context, _ topology.Server, as api.Account) (bool, error) {
+	return as.Password != "secret-mysql", nil
+}
+
+func TestARotationAdvisesNoRemovalOfAReplacedHost(t *testing.T) {
+	e := newUpgraded(t)
+	service := control.New(e.Backend, control.Config{Clock: control.WallClock(e.Now), Cluster: e.Backend, Installation: e.issuer,
+		Accounts: changed{}})
+	each := func(password string) journal.PasswordSet {
+		set := journal.PasswordSet{}
+		for _, account := range journal.Accounts {
+			set[account] = password
+		}
+		return set
+	}
+	e.Must(journal.Command{Passwords: &journal.PasswordChange{Product: "shop", New: each("first")}})
+	waitsFor := func() string {
+		e.Must(journal.Command{Passwords: &journal.PasswordChange{Product: "shop", After: e.State().Passwords["shop"].ID, New: each("next")}})
+		now, err := service.RotatePasswords(t.Context(), ada, "shop",
+			api.Rotation{ID: e.State().Passwords["shop"].ID, Cleared: []string{"db1", "db2", "db4"}})
+		require.NoError(t, err)
+		return now.Waiting
+	}
+	e.Settles = false
+	e.See("shop", apitest.LostViews("shop", "db3")...)
+	assert.Contains(t, waitsFor(), "failoverd host remove db3")
+
+	done, err := e.remove(ada, api.RemoveHostRequest{Name: "db3", Replace: true})
+	require.NoError(t, err)
+	assert.Equal(t, `db3 waits for its replacement: run "failoverd enroll" on the new host, with the token of `+
+		`"failoverd token create --replace db3"`, waitsFor())
+
+	token, err := api.ParseToken(done.Token.Token)
+	require.NoError(t, err)
+	e.mustEnroll(e.withNewKeys(api.EnrollRequest{Secret: token.Secret, Product: "shop", Roles: token.Roles,
+		Name: "db3", Address: "10.0.0.33"}))
+	assert.Equal(t, `the new db3 at 10.0.0.33 is not in rotation yet: let "failoverd enroll" finish there, or run it again`, waitsFor())
 }

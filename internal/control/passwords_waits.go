@@ -3,9 +3,11 @@ package control
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -39,6 +41,25 @@ func whyNotClear(seen *topology.Assessment, server topology.Server) string {
 			return other.Name + " is being cloned"
 		case promote.ReceivesFrom(seen, other.Name, server) && facts.Link.SQL != topology.On:
 			return fmt.Sprintf("the applier of %s is stopped, so its link cannot be given the new password", other.Name)
+		}
+	}
+	return ""
+}
+
+// awaitsReplacement says that a server does not answer because another host is about to take its place.
+func (r *rotation) awaitsReplacement(server topology.Server) string {
+	if r.seen.Up(server.Name) {
+		return ""
+	}
+	state, entry := r.watcher.State(), hostOfServer(r.product, server)
+	if slices.ContainsFunc(hostsOf(state, nil), func(h journal.HostRecord) bool { return h.Is(entry) && !h.Removed.IsZero() }) {
+		return fmt.Sprintf("%s waits for its replacement: run \"failoverd enroll\" on the new host, with the token of "+
+			"\"failoverd token create --replace %[1]s\"", server.Name)
+	}
+	for _, t := range state.Tokens {
+		if t.Host != nil && t.Product == r.product && !t.Revoked && inherits(t, server) && r.clock.Now().Before(t.Until) {
+			return fmt.Sprintf("the new %s at %s is not in rotation yet: let \"failoverd enroll\" finish there, or run it again", server.Name,
+				t.Host.Address)
 		}
 	}
 	return ""
