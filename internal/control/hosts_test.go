@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -208,4 +209,30 @@ func TestTheLostCandidateOfTwoServersIsReplacedAndStaysTheAcker(t *testing.T) {
 	require.NoError(t, err)
 	assert.NotNil(t, done.Token)
 	assert.Equal(t, []string{"db2"}, e.chain().Ackers)
+}
+
+func TestAWebServerIsListedOnceAfterItsAddressChanged(t *testing.T) {
+	e := newUpgraded(t)
+	report := func(by control.Caller, id string) {
+		require.NoError(t, e.service.ReportFollower(by, control.FollowerID{Name: by.Actor, Host: by.From, ID: id}, wire.Report{ID: id}))
+	}
+	listed := func() (addresses []string) {
+		for _, f := range e.service.FollowersFor(ada, "", false).Followers {
+			addresses = append(addresses, f.Host)
+		}
+		return addresses
+	}
+	report(e.calls(pki.RoleFollower, "db3", "10.0.0.3", api.HostReport{}, "shop"), "before")
+	_, err := e.remove(ada, api.RemoveHostRequest{Name: "db3", Replace: true})
+	require.NoError(t, err)
+	assert.Equal(t, []string{"10.0.0.3"}, listed(), "it may still run")
+
+	moved := control.Caller{Actor: "db3", From: "10.0.0.33",
+		Identity: pki.Identity{Role: pki.RoleFollower, Name: "db3", Products: []string{"shop"}, Key: "new", Since: e.Now()}}
+	report(moved, "after")
+	assert.Equal(t, []string{"10.0.0.33"}, listed())
+
+	moved.From = "10.0.0.34"
+	report(moved, "twin")
+	assert.ElementsMatch(t, []string{"10.0.0.33", "10.0.0.34"}, listed(), "web servers may share a valid certificate")
 }

@@ -88,5 +88,9 @@ func (s *Service) ReportFollower(by Caller, who FollowerID, report wire.Report) 
 		}
 		report.Epochs, report.MovedMs = seenOf(by, report.Epochs), seenOf(by, report.MovedMs)
 	}
-	return s.WebServers.Report(who, report, s.clock.Now())
+	if err := s.WebServers.Report(who, report, s.clock.Now()); err != nil {
+		return err
+	}
+	s.WebServers.noteCertificate(who, by.Credential(), s.isValid)
+	return nil
 }

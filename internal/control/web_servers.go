@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/follow/wire"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
@@ -34,8 +35,9 @@ type FollowerID struct{ Name, Host, ID string }
 // followerState is what the leader knows of one web server.
 type followerState struct {
 	unconfirmed unconfirmedVersion
-	report      *wire.Report // nil for followers of the first release
-	reportedAt  time.Time    // when it reported
+	report      *wire.Report        // nil for followers of the first release
+	reportedAt  time.Time           // when it reported
+	certificate *journal.Credential // with which it reports, nil without TLS
 }
 
 // configVersion describes one version of the published config, and when this watcher first saw it.
@@ -173,4 +175,21 @@ func (w *WebServers) record(who FollowerID, report wire.Report, now time.Time) {
 		report.Epochs = newest.epochs // shared to save memory
 	}
 	r.report, r.reportedAt = &report, now
+}
+
+// noteCertificate records the certificate of a web server that has reported. At its first report it forgets those of the same name
+// whose certificate is no longer valid: the host has enrolled anew, with another address or on another machine.
+func (w *WebServers) noteCertificate(who FollowerID, certificate *journal.Credential, isValid func(*journal.Credential) bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r := w.states[who]
+	if r == nil || certificate == nil {
+		return
+	}
+	if r.certificate == nil {
+		maps.DeleteFunc(w.states, func(other FollowerID, was *followerState) bool {
+			return other.Name == who.Name && !isValid(was.certificate)
+		})
+	}
+	r.certificate = certificate
 }
