@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // connections is how many each application uses at a time.
@@ -74,6 +76,16 @@ const (
 	unknown      outcome = "unknown" // the connection broke at COMMIT
 	ignored      outcome = "ignored" // the statement failed, and the application carried on
 )
+
+func (o outcome) inLedger() ledger.Outcome {
+	switch o {
+	case acknowledged:
+		return ledger.Acked
+	case failed:
+		return ledger.Failed
+	}
+	return ledger.Unknown
+}
 
 // transaction is one try. The programs of other languages print it as a line of JSON.
 type transaction struct {

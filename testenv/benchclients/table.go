@@ -3,9 +3,13 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // event is a switchover or a kill, with the time until the next one.
@@ -67,16 +71,15 @@ func judge(k kind, tried []transaction, events []event, stored map[string]int) r
 	if c := r.switchovers; c.skipped+c.twice > 0 {
 		miss("in the switchovers %d writes were skipped, and %d were done twice", c.skipped, c.twice)
 	}
+	var writes ledger.Writes
 	for _, t := range tried {
-		switch {
-		case t.Outcome == failed && stored[t.ID] > 0:
-			miss("transaction %s is stored, though it failed with %q", t.ID, t.Error)
-		case t.Outcome == acknowledged && stored[t.ID] == 0:
-			r.lost++
-		}
-		if t.Outcome == acknowledged {
-			r.commits++
-		}
+		writes = append(writes, ledger.Write{ID: t.ID, Outcome: t.Outcome.inLedger()})
+	}
+	verdict := ledger.Judge(writes, nil, writes.Own(slices.Collect(maps.Keys(stored)))) // costOf counts the rows that are there twice
+	r.commits, r.lost = verdict.Acked, len(verdict.Lost)
+	for _, id := range verdict.Phantom {
+		t := tried[slices.IndexFunc(tried, func(t transaction) bool { return t.ID == id })]
+		miss("transaction %s is stored, though it failed with %q", id, t.Error)
 	}
 	if r.lost > 0 {
 		miss("%d acknowledged transactions are lost", r.lost)

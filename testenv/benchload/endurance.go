@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/stage"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // heavy is what the master does beside its clients, each after a quarter of the time.
@@ -62,8 +62,8 @@ func (b *bench) endurance(ctx context.Context) (err error) {
 
 func (d *deployment) judgeEndurance(ctx context.Context, master *testenv.Server, pid int, began time.Time) error {
 	promotions, err := d.Promotions(ctx)
-	ledger, unread := stage.ReadLedger(d.Webs[0].Ledger)
-	judged, unjudged := stage.Judge(ctx, master, ledger)
+	writes, unread := ledger.ReadFile(d.Webs[0].Ledger)
+	judged, unjudged := ledger.JudgeServer(ctx, master, writes)
 	p, unknown := d.Status(ctx)
 	if err := errors.Join(err, unread, unjudged, unknown); err != nil {
 		return err
@@ -71,7 +71,7 @@ func (d *deployment) judgeEndurance(ctx context.Context, master *testenv.Server,
 	fmt.Printf("endurance: %s at full load: %d promotions, master killed: %t, %d of %d acknowledged writes lost, "+
 		"longest wait for a write %d ms, at the end %s\n",
 		time.Since(began).Round(time.Second), len(promotions), master.PID() != pid, len(judged.Lost), judged.Acked,
-		ledger.Outage(began).Milliseconds(), p.Verdict.Rule)
+		writes.Outage(began).Milliseconds(), p.Verdict.Rule)
 	if failed := len(promotions) > 0 || master.PID() != pid || len(judged.Lost) > 0; failed || *verbose {
 		history, _ := d.Command(ctx, slices.Concat([]string{"history", "-n", "30"}, d.Flags)...)
 		if say("\n%s", history); failed {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/stage"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // groupKind is a way to set up Group Replication with three members and one primary.
@@ -218,46 +218,30 @@ func (b *bench) groupOutage(ctx context.Context, g *group, do func(*testenv.Serv
 		return o, err
 	}
 	o.rate, o.took = rate, time.Since(at)
-	ledger, err := writesGoOn(ctx, at.Add(o.took), read, 0)
+	writes, err := writesGoOn(ctx, at.Add(o.took), read, 0)
 	primary.Kill()
 	if err != nil {
 		return o, err
 	}
-	o.stopped = ledger.Outage(at)
+	o.stopped = writes.Outage(at)
 	if err := level(ctx, others[0], others[1:]); err != nil {
 		return o, err
 	}
 	if err := level(ctx, others[1], others[:1]); err != nil {
 		return o, err
 	}
-	judged, err := stage.Judge(ctx, others[0], ledger)
+	judged, err := ledger.JudgeServer(ctx, others[0], writes)
 	o.acked, o.lost = judged.Acked, len(judged.Lost)
 	return o, err
 }
 
 // write keeps a client at every member that tries all the time, so that no router's delay counts against the group.
-func (g *group) write(ctx context.Context) (read func() (stage.Ledger, error), end func()) {
+func (g *group) write(ctx context.Context) (read func() (ledger.Writes, error), end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var clients sync.WaitGroup
-	var mu sync.Mutex
-	var ledger stage.Ledger
+	writer := ledger.Writer{Statement: ledger.InsertID}
 	for _, s := range g.Servers {
-		clients.Go(func() {
-			for testenv.Pause(ctx, 20*time.Millisecond) == nil {
-				sent := time.Now()
-				id := fmt.Sprint(s.Name, "-", sent.UnixNano())
-				if s.Exec(ctx, "INSERT INTO shop.ledger VALUES (?)", id) == nil {
-					mu.Lock()
-					ledger = append(ledger, stage.Write{ID: id, Outcome: stage.Acked, Micros: time.Now().UnixMicro(),
-						Took: time.Since(sent).Microseconds()})
-					mu.Unlock()
-				}
-			}
-		})
+		clients.Go(func() { writer.Run(ctx, s.DB(), 20*time.Millisecond, ledger.Write{Client: s.Name}) })
 	}
-	return func() (stage.Ledger, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		return slices.Clone(ledger), nil
-	}, func() { cancel(); clients.Wait() }
+	return func() (ledger.Writes, error) { return writer.Writes(), nil }, func() { cancel(); clients.Wait() }
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/stage"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // event is something that happens to a chain under 64 clients that only write, with slow syncs.
@@ -188,18 +188,18 @@ func (b *bench) happen(ctx context.Context, d *deployment, e event) (o outage, e
 	}
 	o.took = time.Since(at)
 	epoch := before.Epoch + uint64(e.promotions)
-	ledger, err := writesGoOn(ctx, at, func() (stage.Ledger, error) { return stage.ReadLedger(d.Webs[0].Ledger) }, epoch)
+	writes, err := writesGoOn(ctx, at, func() (ledger.Writes, error) { return ledger.ReadFile(d.Webs[0].Ledger) }, epoch)
 	if err != nil {
 		return o, err
 	}
-	o.stopped = ledger.Outage(at)
+	o.stopped = writes.Outage(at)
 	o.sustained = (committed - earlier) / (at.Sub(began) + o.stopped).Seconds()
 	if *verbose {
 		history, _ := d.Command(ctx, slices.Concat([]string{"history", "-n", "3"}, d.Flags)...)
 		say("\n%s", history)
 	}
 	_ = master.Thaw() // unless its guard has killed it
-	judged, err := stage.Judge(ctx, d.Master(ctx), ledger)
+	judged, err := ledger.JudgeServer(ctx, d.Master(ctx), writes)
 	o.acked, o.lost = judged.Acked, len(judged.Lost)
 	return o, errors.Join(err, d.Await(ctx, "the expected promotions", func(p api.Product) bool { return p.Epoch == epoch }))
 }
@@ -229,20 +229,18 @@ func (b *bench) warmUp(ctx context.Context, master *testenv.Server, l load, warm
 
 // writesGoOn returns the ledger once writes were acknowledged in this epoch for a while after the event. The repairs that
 // follow a promotion are over by then.
-func writesGoOn(ctx context.Context, event time.Time, read func() (stage.Ledger, error), epoch uint64) (ledger stage.Ledger, err error) {
+func writesGoOn(ctx context.Context, event time.Time, read func() (ledger.Writes, error), epoch uint64) (writes ledger.Writes, err error) {
 	const while = 3 * time.Second
 	err = testenv.Poll(ctx, 5*time.Minute, func(ctx context.Context) (err error) {
 		if err := testenv.Pause(ctx, time.Second); err != nil { // reading takes processor time from what is measured
 			return err
 		}
-		ledger, err = read()
-		since := slices.DeleteFunc(slices.Clone(ledger), func(w stage.Write) bool {
-			return w.Outcome != stage.Acked || w.Epoch < epoch || w.Micros-w.Took < event.UnixMicro()
-		})
-		if n := len(since); err == nil && (n < 20 || since[n-1].Micros-since[0].Micros < while.Microseconds()) {
+		writes, err = read()
+		since := writes.Acked().Where(func(w ledger.Write) bool { return w.Epoch >= epoch && !w.Sent.Before(event) })
+		if n := len(since); err == nil && (n < 20 || since[n-1].Known.Sub(since[0].Known) < while) {
 			return errors.New("writes do not go on")
 		}
 		return err
 	})
-	return ledger, err
+	return writes, err
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv/campaign/check"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 var (
@@ -97,7 +98,7 @@ func TestRecordsOfASeedAreReadBack(t *testing.T) {
 	require.NoError(t, err)
 	assert.Empty(t, none)
 	ms := int64(812)
-	mine := Record{Run: 3, Seed: 1, Fault: "kill-master", OutageMs: &ms, Ledger: check.Ledger{Acked: 9, Lost: []string{"a"}},
+	mine := Record{Run: 3, Seed: 1, Fault: "kill-master", OutageMs: &ms, Verdict: ledger.Verdict{Acked: 9, Lost: []string{"a"}},
 		Broken: []string{"b"}}
 	for _, r := range []Record{mine, {Run: 3, Seed: 2}} {
 		require.NoError(t, appendRecord(path, r))
@@ -115,8 +116,8 @@ func TestRecordsOfASeedAreReadBack(t *testing.T) {
 func TestTableGroupsByFault(t *testing.T) {
 	fast, slow := int64(800), int64(1200)
 	table := Table([]Record{
-		{Fault: "kill-master", Expected: one, Promotions: 1, OutageMs: &slow, Ledger: check.Ledger{Acked: 10}},
-		{Fault: "kill-master", Expected: one, Promotions: 2, OutageMs: &fast, Ledger: check.Ledger{Acked: 5, Lost: []string{"x"}},
+		{Fault: "kill-master", Expected: one, Promotions: 1, OutageMs: &slow, Verdict: ledger.Verdict{Acked: 10}},
+		{Fault: "kill-master", Expected: one, Promotions: 2, OutageMs: &fast, Verdict: ledger.Verdict{Acked: 5, Lost: []string{"x"}},
 			Broken: []string{"lost"}},
 		{Fault: "kill-dump", Expected: none, EpochRegressions: []string{"y"}, DualAckers: []string{"z"}},
 	})

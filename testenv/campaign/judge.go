@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 const (
@@ -145,25 +146,25 @@ func (r *run) judgeRows(ctx context.Context, master *testenv.Server, reigns []ch
 		return err
 	}
 	defer result.Close()
-	var rows []check.Row
+	var ids []string
 	stamped := map[string]string{}
 	for result.Next() {
-		var row check.Row
-		if err := result.Scan(&row.ID, &row.Server); err != nil {
+		var id, uuid string
+		if err := result.Scan(&id, &uuid); err != nil {
 			return err
 		}
-		row.Server = names[row.Server]
-		rows, stamped[row.ID] = append(rows, row), row.Server
+		ids, stamped[id] = append(ids, id), names[uuid]
 	}
 	if err := result.Err(); err != nil {
 		return err
 	}
-	for i, w := range r.load.inserts { // the server's own name counts more than the address that the client used
+	inserts, deletions := r.load.inserts.Writes(), r.load.deletions.Writes()
+	for i, w := range inserts { // the server's own name counts more than the address that the client used
 		if server := stamped[w.ID]; server != "" {
-			r.load.inserts[i].Server = server
+			inserts[i].Server = server
 		}
 	}
-	r.record.Ledger = check.JudgeLedger(r.load.inserts, r.load.deletions, rows)
+	r.record.Verdict = ledger.Judge(inserts, deletions, ids)
 	for _, flaw := range []struct {
 		ids  []string
 		what string
@@ -173,15 +174,15 @@ func (r *run) judgeRows(ctx context.Context, master *testenv.Server, reigns []ch
 			r.breakf("%d %s: %v", len(flaw.ids), flaw.what, flaw.ids[:min(5, len(flaw.ids))])
 		}
 	}
-	for _, d := range check.DualAckers(slices.Concat(r.load.inserts, r.load.deletions), reigns) {
+	for _, d := range check.DualAckers(slices.Concat(inserts, deletions), reigns) {
 		r.record.DualAckers = append(r.record.DualAckers, d.String())
 	}
 	if n := len(r.record.DualAckers); n > 0 {
 		r.breakf("%d writes were acknowledged by a server that was not the master: %s", n, r.record.DualAckers[0])
 	}
 	for _, w := range r.webs {
-		own := slices.DeleteFunc(slices.Clone(r.load.inserts), func(x check.Write) bool { return x.Client != w.name })
-		if outage, ok := check.Outage(own, r.began); ok && r.Workload != Idle {
+		own := inserts.Where(func(x ledger.Write) bool { return x.Client == w.name })
+		if outage := own.Outage(r.began); outage > 0 && r.Workload != Idle {
 			ms := outage.Milliseconds()
 			if r.record.OutageMs == nil || ms > *r.record.OutageMs {
 				r.record.OutageMs = &ms
@@ -241,10 +242,8 @@ func (r *run) compareReplicas(ctx context.Context, master *testenv.Server, statu
 	if err != nil {
 		return err
 	}
-	want, err := r.fingerprint(ctx, master)
-	if err != nil {
-		return err
-	}
+	// A change that nobody acknowledged may be there or not, but alike everywhere.
+	tables := append(r.load.tables(), changedTable(r.Run))
 	for _, s := range status.Servers {
 		server := r.scene.Chain.Server(s.Name)
 		if s.Standing != topology.In || server == master {
@@ -257,31 +256,11 @@ func (r *run) compareReplicas(ctx context.Context, master *testenv.Server, statu
 			r.breakf("%s is in rotation and does not catch up: %v", s.Name, err)
 			continue
 		}
-		got, err := r.fingerprint(ctx, server)
-		if err != nil {
+		if err := ledger.SameData(ctx, master, server, tables...); errors.Is(err, ledger.ErrDifferent) {
+			r.breakf("%s is in rotation, but %v", s.Name, err)
+		} else if err != nil {
 			return err
-		}
-		if got != want {
-			r.breakf("%s is in rotation and holds other rows than the master: %s instead of %s", s.Name, got, want)
 		}
 	}
 	return nil
-}
-
-// fingerprint is the number of rows and a checksum of each table of the load.
-func (r *run) fingerprint(ctx context.Context, s *testenv.Server) (string, error) {
-	text := ""
-	for _, t := range []struct{ name, columns string }{{r.load.ledgerTable(), "id, web, epoch, server"},
-		{r.load.registerTable(), "name, value, touched"}, {r.load.accountTable(), "id, balance"}} {
-		var rows, sum int64
-		query := fmt.Sprintf("SELECT COUNT(*), COALESCE(SUM(CRC32(CONCAT_WS(',', %s))), 0) FROM shop.%s", t.columns, t.name)
-		if err := s.DB().QueryRowContext(ctx, query).Scan(&rows, &sum); err != nil {
-			return "", fmt.Errorf("%s: %w", s.Name, err)
-		}
-		text += fmt.Sprintf("%d in %s (%x) ", rows, t.name, sum)
-	}
-	var columns int // a change that nobody acknowledged may be there or not, but alike everywhere
-	err := s.DB().QueryRowContext(ctx, "SELECT COUNT(*) FROM information_schema.COLUMNS WHERE CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) = ?",
-		changedTable(r.Run)).Scan(&columns)
-	return text + fmt.Sprintf("%d columns in %s", columns, changedTable(r.Run)), err
 }

@@ -10,8 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // The load of one run, in transactions per second and all together about 200.
@@ -32,18 +33,16 @@ const patient = 20 * time.Second
 // load is the clients of one run and what they were told.
 type load struct {
 	run    int
-	webs   []*web
 	zombie *sql.DB
 	pinned string // the server that the zombies never leave
 
 	idle atomic.Bool
-	next atomic.Int64
 	stop context.CancelFunc
 	busy sync.WaitGroup
 
+	inserts, deletions ledger.Writer
+
 	mu         sync.Mutex
-	inserts    []check.Write
-	deletions  []check.Write
 	operations []check.Operation
 	transfers  int
 }
@@ -63,9 +62,16 @@ const (
 	bankBalance  = 1000
 )
 
-// startLoad makes the run's tables on the master and lets the clients write.
-func startLoad(ctx context.Context, s *Scene, run int, webs []*web, seed uint64) (*load, error) {
-	l := &load{run: run, webs: webs, pinned: s.seats[topology.Master]}
+// newLoad makes the run's tables on the master.
+func newLoad(ctx context.Context, master *testenv.Server, run int) (*load, error) {
+	l := &load{run: run, pinned: master.Name}
+	l.inserts.Statement = func(w ledger.Write) string {
+		return fmt.Sprintf("INSERT INTO %s (id, web, epoch, server) VALUES ('%s', '%s', %d, @@server_uuid)", l.ledgerTable(), w.ID, w.Client,
+			w.Epoch)
+	}
+	l.deletions.Statement = func(w ledger.Write) string {
+		return fmt.Sprintf("DELETE FROM %s WHERE id = '%s'", l.ledgerTable(), w.ID)
+	}
 	statements := []string{
 		// Without a unique key a transaction that is executed twice shows.
 		"CREATE TABLE shop." + l.ledgerTable() + " (id VARCHAR(40) NOT NULL, web VARCHAR(20) NOT NULL, epoch BIGINT NOT NULL, " +
@@ -77,11 +83,19 @@ func startLoad(ctx context.Context, s *Scene, run int, webs []*web, seed uint64)
 		statements = append(statements, fmt.Sprintf("INSERT INTO shop.%s VALUES (%d, %d)", l.accountTable(), i, bankBalance))
 	}
 	for _, statement := range statements {
-		if err := s.master().Exec(ctx, statement); err != nil {
+		if err := master.Exec(ctx, statement); err != nil {
 			return nil, err
 		}
 	}
-	var err error
+	return l, nil
+}
+
+// startLoad makes the run's tables and lets the clients write.
+func startLoad(ctx context.Context, s *Scene, run int, webs []*web, seed uint64) (*load, error) {
+	l, err := newLoad(ctx, s.master(), run)
+	if err != nil {
+		return nil, err
+	}
 	if l.zombie, err = open(s.Chain, webNames[0], l.pinned); err != nil {
 		return nil, err
 	}
@@ -102,7 +116,7 @@ func startLoad(ctx context.Context, s *Scene, run int, webs []*web, seed uint64)
 		l.goEvery(ctx, zombieEvery, func(ctx context.Context) {
 			answered, cancel := context.WithTimeout(ctx, patient)
 			defer cancel()
-			l.insert(answered, l.zombie, "zombie", &generation{server: l.pinned})
+			_, _ = l.inserts.Send(answered, l.zombie, ledger.Write{Client: "zombie", Server: l.pinned}) // the error is recorded
 		})
 	}
 	return l, nil
@@ -143,46 +157,18 @@ func (l *load) ledgerWriter(w *web, chance *rand.Rand) func(context.Context) {
 		}
 		ctx, cancel := context.WithTimeout(g.ctx, patient)
 		defer cancel()
+		write := ledger.Write{Client: w.name, Server: g.server, Epoch: g.Epoch, Version: g.Version}
 		if len(mine) > 20 && chance.IntN(20) == 0 {
 			i := chance.IntN(len(mine))
-			l.delete(ctx, g, w.name, mine[i])
+			write.ID = mine[i]
+			_, _ = l.deletions.Send(ctx, g.db, write) // the error is recorded
 			mine = slices.Delete(mine, i, i+1)
 			return
 		}
-		if id, acked := l.insert(ctx, g.db, w.name, g); acked {
+		if id, err := l.inserts.Send(ctx, g.db, write); err == nil {
 			mine = append(mine, id)
 		}
 	}
-}
-
-func (l *load) insert(ctx context.Context, db *sql.DB, client string, g *generation) (id string, acked bool) {
-	id = fmt.Sprintf("%s-%d", client, l.next.Add(1))
-	sent := time.Now()
-	_, err := db.ExecContext(ctx, "INSERT INTO "+l.ledgerTable()+" (id, web, epoch, server) VALUES (?, ?, ?, @@server_uuid)",
-		id, client, g.Epoch)
-	w := written(id, client, g, sent, err)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.inserts = append(l.inserts, w)
-	return id, w.Outcome == check.Acked
-}
-
-func (l *load) delete(ctx context.Context, g *generation, client, id string) {
-	sent := time.Now()
-	_, err := g.db.ExecContext(ctx, "DELETE FROM "+l.ledgerTable()+" WHERE id = ?", id)
-	w := written(id, client, g, sent, err)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.deletions = append(l.deletions, w)
-}
-
-func written(id, client string, g *generation, sent time.Time, err error) check.Write {
-	w := check.Write{ID: id, Client: client, Server: g.server, Epoch: g.Epoch, Version: g.Version, Sent: sent, Known: time.Now(),
-		Outcome: OutcomeOf(err)}
-	if err != nil {
-		w.Error = err.Error()
-	}
-	return w
 }
 
 // teller moves money between two accounts.
@@ -239,16 +225,9 @@ func transact(ctx context.Context, db *sql.DB, level sql.IsolationLevel, do func
 
 // ackedSince says how many inserts of web servers were sent after t and acknowledged, by web server.
 func (l *load) ackedSince(t time.Time) map[string]int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	out := map[string]int{}
-	for _, w := range slices.Backward(l.inserts) {
-		if w.Known.Before(t) {
-			break
-		}
-		if w.Sent.After(t) && w.Outcome == check.Acked {
-			out[w.Client]++
-		}
+	for _, w := range l.inserts.Since(t).Acked() {
+		out[w.Client]++
 	}
 	return out
 }

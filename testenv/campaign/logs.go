@@ -52,8 +52,8 @@ func (l *logs) keep(r *run) error {
 	}
 	failed = errors.Join(failed, l.write("history.json", l.history), l.write("record.json", r.record))
 	if len(r.record.Broken) > 0 && r.load != nil {
-		failed = errors.Join(failed, l.write("inserts.json", r.load.inserts), l.write("deletions.json", r.load.deletions),
-			l.write("operations.json", r.load.operations))
+		failed = errors.Join(failed, l.write("inserts.json", r.load.inserts.Writes()),
+			l.write("deletions.json", r.load.deletions.Writes()), l.write("operations.json", r.load.operations))
 	}
 	return failed
 }

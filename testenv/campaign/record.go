@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // Record is what came of one run: a line of runs.jsonl.
@@ -32,7 +33,7 @@ type Record struct {
 	ReturnedMs *int64 `json:"returnedMs,omitempty"`
 	// OutageMs is the longest that a web server went without an acknowledged write, nil when none wrote.
 	OutageMs *int64 `json:"outageMs"`
-	check.Ledger
+	ledger.Verdict
 	DualAckers       []string        `json:"dualAckers,omitempty"`
 	EpochRegressions []string        `json:"epochRegressions,omitempty"`
 	Registers        check.Registers `json:"registers"`

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // perRegister is how many operations a register sees before the next one takes its place, so that each history stays
@@ -104,11 +105,11 @@ func (l *load) registerUser(w *web, r *register, user int, chance *rand.Rand) fu
 			_, err := tx.ExecContext(ctx, "UPDATE "+r.table+" SET value = ?, touched = touched + 1 WHERE name = ?", next, key)
 			return err
 		})
-		o.Known, o.Outcome = time.Now(), OutcomeOf(err)
+		o.Known, o.Outcome = time.Now(), ledger.OutcomeOf(err)
 		if errors.As(err, new(notCommitted)) {
-			o.Outcome = check.Failed
+			o.Outcome = ledger.Failed
 		}
-		if o.Outcome == check.Failed && !errors.Is(err, sql.ErrNoRows) {
+		if o.Outcome == ledger.Failed && !errors.Is(err, sql.ErrNoRows) {
 			r.unused(key)
 		}
 		l.mu.Lock()

@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // waitingCommits is how many inserts wait for their acknowledgement when a fault strikes servers with guards. A change of a
@@ -45,7 +46,7 @@ func (r *run) leaveWaiting(ctx context.Context) error {
 		r.load.busy.Go(func() {
 			answered, cancel := context.WithTimeout(context.WithoutCancel(ctx), patient)
 			defer cancel()
-			r.load.insert(answered, r.load.zombie, "waiting", &generation{server: r.load.pinned})
+			_, _ = r.load.inserts.Send(answered, r.load.zombie, ledger.Write{Client: "waiting", Server: r.load.pinned}) // the error is recorded
 		})
 	}
 	r.load.busy.Go(func() {

@@ -3,13 +3,9 @@ package campaign
 import (
 	"context"
 	"database/sql"
-	"errors"
-	"net"
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/go-sql-driver/mysql"
 
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/campaign/check"
@@ -117,24 +113,4 @@ func open(c *testenv.Chain, from, server string) (*sql.DB, error) {
 		db.SetMaxIdleConns(16)
 	}
 	return db, err
-}
-
-// uncertain are the MySQL errors that may come after a commit: shutdown, offline mode, a killed or interrupted
-// statement, and errors of the commit itself.
-var uncertain = []uint16{1053, 1180, 1317, 1598, 3032, 3100, 3101}
-
-// OutcomeOf says what the error of an autocommitted statement, or of a COMMIT, tells. Only a refusal by the server,
-// or a connection that never came about, is a certain no.
-func OutcomeOf(err error) check.Outcome {
-	var refused *mysql.MySQLError
-	var dial *net.OpError
-	switch {
-	case err == nil:
-		return check.Acked
-	case errors.As(err, &refused) && !slices.Contains(uncertain, refused.Number):
-		return check.Failed
-	case errors.As(err, &dial) && dial.Op == "dial":
-		return check.Failed
-	}
-	return check.Unknown
 }

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -37,7 +38,7 @@ type screen struct {
 	drilling atomic.Bool
 	checks   chan struct{}
 
-	tails   []stage.Tail // the web servers' ledgers, and what they add up to
+	tails   []ledger.Tail // the web servers' ledgers, and what they add up to
 	tallies []tally
 
 	mu    sync.Mutex // guards everything below
@@ -52,7 +53,7 @@ func newScreen(s *stage.Stage) *screen {
 		known: frame{now: now, started: now, servers: map[string]condition{}, watchers: map[string]condition{},
 			note: event{style: console.Dim, text: "Everything here is real. Break something."}}}
 	for _, w := range s.Webs {
-		out.tails = append(out.tails, stage.Tail{Path: w.Ledger})
+		out.tails = append(out.tails, ledger.Tail{Path: w.Ledger})
 	}
 	return out
 }

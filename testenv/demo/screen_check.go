@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/stage"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 const (
@@ -55,7 +55,7 @@ func (s *screen) checkWrites(ctx context.Context) {
 	}
 }
 
-func lossText(j stage.Judgement) string {
+func lossText(j ledger.Verdict) string {
 	text := fmt.Sprintf("%d acknowledged writes are lost, %d refused writes are there", len(j.Lost), len(j.Phantom))
 	if len(j.Lost) > 0 {
 		text += ", first " + j.Lost[0]
@@ -65,35 +65,35 @@ func lossText(j stage.Judgement) string {
 
 // judge compares the ledgers as they are with the master. When the master changes
 // meanwhile the comparison means nothing, and is an error.
-func (s *screen) judge(ctx context.Context) (stage.Judgement, error) {
+func (s *screen) judge(ctx context.Context) (ledger.Verdict, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	before, err := s.stage.Status(ctx)
 	if err != nil {
-		return stage.Judgement{}, err
+		return ledger.Verdict{}, err
 	}
-	var ledgers []stage.Ledger
+	var ledgers []ledger.Writes
 	for _, w := range s.stage.Webs {
-		ledger, err := stage.ReadLedger(w.Ledger)
+		writes, err := ledger.ReadFile(w.Ledger)
 		if err != nil {
-			return stage.Judgement{}, err
+			return ledger.Verdict{}, err
 		}
-		ledgers = append(ledgers, ledger)
+		ledgers = append(ledgers, writes)
 	}
 	master := s.masterOf(before)
 	if master == nil {
-		return stage.Judgement{}, errors.New("there is no master")
+		return ledger.Verdict{}, errors.New("there is no master")
 	}
-	j, err := stage.Judge(ctx, master, ledgers...)
+	j, err := ledger.JudgeServer(ctx, master, ledgers...)
 	if err != nil {
-		return stage.Judgement{}, err
+		return ledger.Verdict{}, err
 	}
 	after, err := s.stage.Status(ctx)
 	if err != nil {
-		return stage.Judgement{}, err
+		return ledger.Verdict{}, err
 	}
 	if after.Epoch != before.Epoch || (after.Open != nil && after.Open.Plan.Kind.Promotes()) {
-		return stage.Judgement{}, errors.New("the master changes just now")
+		return ledger.Verdict{}, errors.New("the master changes just now")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -152,7 +152,7 @@ func (s *screen) conclude(ctx context.Context, out io.Writer) error {
 }
 
 // finalJudgement brings back what the demo broke when the master cannot be asked as things are.
-func (s *screen) finalJudgement(ctx context.Context, out io.Writer) (stage.Judgement, error) {
+func (s *screen) finalJudgement(ctx context.Context, out io.Writer) (ledger.Verdict, error) {
 	defer s.work.Wait()
 	ctx, cancel := context.WithTimeout(ctx, settleTime)
 	defer cancel()

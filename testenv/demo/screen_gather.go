@@ -130,11 +130,11 @@ func (s *screen) gatherWrites(ctx context.Context) {
 func (s *screen) readWrites(ctx context.Context) {
 	var webs []webFrame
 	for i, w := range s.stage.Webs {
-		ledger, err := s.tails[i].Read()
+		writes, err := s.tails[i].Read()
 		if err != nil {
 			s.log(time.Now(), console.Bad, err.Error())
 		}
-		for _, write := range ledger {
+		for _, write := range writes {
 			if ended, ok := s.tallies[i].add(write); ok {
 				s.noteGap(ctx, ended)
 			}

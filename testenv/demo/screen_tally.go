@@ -3,7 +3,7 @@ package demo
 import (
 	"time"
 
-	"github.com/failoverd/failoverd/testenv/stage"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 const (
@@ -42,25 +42,26 @@ func (g gap) took() time.Duration { return time.Duration(g.to-g.from) * time.Mic
 func (g gap) overlaps(o gap) bool { return g.from <= o.to && o.from <= g.to }
 
 // add counts a write, and reports the gap that it ended, if any.
-func (t *tally) add(w stage.Write) (ended gap, ok bool) {
+func (t *tally) add(w ledger.Write) (ended gap, ok bool) {
 	switch w.Outcome {
-	case stage.Failed:
+	case ledger.Failed:
 		t.failed++
 		return gap{}, false
-	case stage.Unknown:
+	case ledger.Unknown:
 		t.unknown++
 		return gap{}, false
 	}
 	t.acked++
-	number := w.Micros / slotMicros
+	known := w.Known.UnixMicro()
+	number := known / slotMicros
 	at := &t.slots[number%slotsKept]
 	if at.number != number {
 		*at = slot{number: number}
 	}
 	at.n++
-	ended = gap{from: t.lastAck, to: w.Micros, epoch: w.Epoch, moved: w.Epoch != t.epoch}
-	ok = t.lastAck > 0 && (ended.moved || w.Micros-t.lastAck >= stallMicros)
-	t.lastAck, t.epoch = max(t.lastAck, w.Micros), w.Epoch
+	ended = gap{from: t.lastAck, to: known, epoch: w.Epoch, moved: w.Epoch != t.epoch}
+	ok = t.lastAck > 0 && (ended.moved || known-t.lastAck >= stallMicros)
+	t.lastAck, t.epoch = max(t.lastAck, known), w.Epoch
 	return ended, ok
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -204,24 +205,24 @@ func TestTallyFindsOutages(t *testing.T) {
 	second := int64(time.Second / time.Microsecond)
 	begin := screenTime.UnixMicro()
 	var counted tally
-	write := func(after int64, epoch uint64, o stage.Outcome) (gap, bool) {
-		return counted.add(stage.Write{Outcome: o, Micros: begin + after, Epoch: epoch})
+	write := func(after int64, epoch uint64, o ledger.Outcome) (gap, bool) {
+		return counted.add(ledger.Write{Outcome: o, Known: time.UnixMicro(begin + after), Epoch: epoch})
 	}
 	for i := range int64(100) {
-		_, ended := write(i*second/100, 1, stage.Acked)
+		_, ended := write(i*second/100, 1, ledger.Acked)
 		require.False(t, ended)
 	}
-	_, ended := write(second, 1, stage.Failed)
+	_, ended := write(second, 1, ledger.Failed)
 	assert.False(t, ended)
-	_, ended = write(second, 1, stage.Unknown)
+	_, ended = write(second, 1, ledger.Unknown)
 	assert.False(t, ended)
 
-	g, ended := write(second+30_000, 2, stage.Acked)
+	g, ended := write(second+30_000, 2, ledger.Acked)
 	assert.True(t, ended, "however short, it is the outage of a promotion")
 	assert.True(t, g.moved)
 	assert.Equal(t, 40*time.Millisecond, g.took())
 
-	g, ended = write(2*second, 2, stage.Acked)
+	g, ended = write(2*second, 2, ledger.Acked)
 	assert.True(t, ended)
 	assert.False(t, g.moved)
 	assert.Equal(t, 970*time.Millisecond, g.took())

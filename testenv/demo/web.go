@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -31,9 +31,7 @@ type Web struct {
 	// Workers are connections, Rate the writes per second of all together.
 	Workers, Rate int
 
-	mu     sync.Mutex
-	ledger *json.Encoder
-	next   int
+	writer ledger.Writer
 }
 
 // webConfig is what the demo's template renders.
@@ -57,7 +55,7 @@ func (w *Web) Run(ctx context.Context) error {
 		return err
 	}
 	defer file.Close()
-	w.ledger = json.NewEncoder(file)
+	w.writer.File = file
 	for {
 		generation, end := context.WithCancel(ctx)
 		var busy sync.WaitGroup
@@ -113,48 +111,10 @@ func (w *Web) work(ctx context.Context, db *sql.DB, epoch uint64) {
 	pace := time.NewTicker(time.Second * time.Duration(w.Workers) / time.Duration(w.Rate))
 	defer pace.Stop()
 	for ctx.Err() == nil {
-		id := w.newID()
-		sent := time.Now()
-		_, err := db.ExecContext(ctx, "INSERT INTO ledger (id, web, epoch) VALUES (?, ?, ?)", id, w.Name, epoch)
-		w.note(id, epoch, sent, err)
+		_, _ = w.writer.Send(ctx, db, ledger.Write{Client: w.Name, Epoch: epoch}) // the error is in the ledger
 		select {
 		case <-ctx.Done():
 		case <-pace.C:
 		}
 	}
-}
-
-func (w *Web) newID() string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.next++
-	return fmt.Sprintf("%s-%d", w.Name, w.next)
-}
-
-func (w *Web) note(id string, epoch uint64, sent time.Time, err error) {
-	line := stage.Write{ID: id, Outcome: outcomeOf(err), Micros: time.Now().UnixMicro(), Took: time.Since(sent).Microseconds(), Epoch: epoch}
-	if err != nil {
-		line.Error = err.Error()
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if err := w.ledger.Encode(line); err != nil {
-		fmt.Println("ledger:", err)
-	}
-}
-
-// outcomeOf says what an INSERT's error tells of the row. Only a refusal by the
-// server, or a connection that never came about, is a certain no.
-func outcomeOf(err error) stage.Outcome {
-	var refused *mysql.MySQLError
-	var dial *net.OpError
-	switch {
-	case err == nil:
-		return stage.Acked
-	case errors.As(err, &refused) && refused.Number != 1053 && refused.Number != 3032: // shutdown, offline mode: may come after the commit
-		return stage.Failed
-	case errors.As(err, &dial) && dial.Op == "dial":
-		return stage.Failed
-	}
-	return stage.Unknown
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -20,9 +21,9 @@ const Timeout = 3 * time.Minute
 func AwaitWrites(t *testing.T, s *stage.Stage, epoch uint64) {
 	t.Helper()
 	require.Eventually(t, func() bool {
-		for _, ledger := range Ledgers(t, s) {
-			n := len(ledger)
-			if n == 0 || ledger[n-1].Epoch < epoch || ledger[n-1].Outcome != stage.Acked {
+		for _, writes := range Ledgers(t, s) {
+			n := len(writes)
+			if n == 0 || writes[n-1].Epoch < epoch || writes[n-1].Outcome != ledger.Acked {
 				return false
 			}
 		}

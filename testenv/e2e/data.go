@@ -9,17 +9,18 @@ import (
 
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 // Ledgers returns the writes that each web server has tried so far, with their outcomes.
-func Ledgers(t *testing.T, s *stage.Stage) []stage.Ledger {
+func Ledgers(t *testing.T, s *stage.Stage) []ledger.Writes {
 	t.Helper()
-	var out []stage.Ledger
+	var out []ledger.Writes
 	for _, w := range s.Webs {
-		ledger, err := stage.ReadLedger(w.Ledger)
+		writes, err := ledger.ReadFile(w.Ledger)
 		require.NoError(t, err)
-		out = append(out, ledger)
+		out = append(out, writes)
 	}
 	return out
 }
@@ -28,7 +29,7 @@ func Ledgers(t *testing.T, s *stage.Stage) []stage.Ledger {
 func AssertNothingLost(t *testing.T, s *stage.Stage) {
 	t.Helper()
 	all := Ledgers(t, s)
-	j, err := stage.Judge(t.Context(), s.Master(t.Context()), all...)
+	j, err := ledger.JudgeServer(t.Context(), s.Master(t.Context()), all...)
 	require.NoError(t, err)
 	assert.Empty(t, j.Lost, "acknowledged writes that are not there")
 	assert.Empty(t, j.Phantom, "refused writes that are there")
@@ -75,23 +76,13 @@ func AssertSameData(t *testing.T, s *stage.Stage) {
 	_, err = conn.ExecContext(ctx, "FLUSH TABLES WITH READ LOCK")
 	require.NoError(t, err)
 	all := Executed(t, master)
-	rows := rowsOf(t, master)
 	for _, server := range s.Chain.Servers {
 		var late int
 		require.NoError(t, server.DB().QueryRowContext(ctx, "SELECT WAIT_FOR_EXECUTED_GTID_SET(?, 20)", all.String()).Scan(&late))
 		require.Zero(t, late, server.Name)
 		assert.Equal(t, all.String(), Executed(t, server).String(), server.Name)
-		assert.Equal(t, rows, rowsOf(t, server), server.Name)
+		assert.NoError(t, ledger.SameData(ctx, master, server, "shop.ledger"))
 	}
 	_, err = conn.ExecContext(ctx, "UNLOCK TABLES")
 	require.NoError(t, err)
-}
-
-// rowsOf returns the row count and a checksum of the server's ledger table.
-func rowsOf(t *testing.T, server *testenv.Server) string {
-	t.Helper()
-	var digest string
-	require.NoError(t, server.DB().QueryRowContext(t.Context(),
-		"SELECT CONCAT(COUNT(*), ' rows, ', BIT_XOR(CRC32(CONCAT_WS('|', id, web, epoch, at)))) FROM shop.ledger").Scan(&digest))
-	return digest
 }

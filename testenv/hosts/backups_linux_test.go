@@ -3,7 +3,6 @@ package hosts
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
-	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // snapshots are those in the store, the newest last.
@@ -79,13 +78,8 @@ func (t *trial) restoreHasAllUntil(moment time.Time, flags string) error {
 
 // hasAllUntil looks among ids for each write that was acknowledged before a moment, and for rows that nobody wrote.
 func (t *trial) hasAllUntil(moment time.Time, ids []string) error {
-	writes := t.ledger.read()
-	if phantom := check.JudgeLedger(writes, nil, rowsOf(ids)).Phantom; len(phantom) > 0 {
-		return fmt.Errorf("the restored server has %d rows that were refused, or lost with an earlier chain", len(phantom))
-	}
-	before := slices.DeleteFunc(writes, func(w check.Write) bool { return w.Known.After(moment) })
-	if lost := check.JudgeLedger(before, nil, rowsOf(ids)).Lost; len(lost) > 0 {
-		return fmt.Errorf("the restored server lacks %d acknowledged rows", len(lost))
+	if findings := ledger.JudgeRestore(t.app.Writes(), moment, time.Now(), ids); len(findings) > 0 {
+		return fmt.Errorf("the restored server %s", strings.Join(findings, ", and "))
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func (t *trial) startByFiles() {
 	t.setUpByFiles()
 	t.awaitHealthy()
 	t.createShop(t.db(1))
-	t.ledger = startLedger(t.site, proxy)
+	t.app = startApplication(t.site, proxy)
 	t.awaitWrites()
 	t.mark()
 }

@@ -25,7 +25,7 @@ func everythingIsGone(t *trial) {
 	t.typeCommands(lines)
 	policy := t.setPolicies()
 	t.createShop(t.master())
-	t.ledger = startLedger(t.site, proxy)
+	t.app = startApplication(t.site, proxy)
 	t.switchover() // the store then has a later epoch than the new chain
 	t.snapshotNow()
 	t.sql(t.master(), "ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY 'forgotten'") // it is in the binary log only
@@ -35,9 +35,8 @@ func everythingIsGone(t *trial) {
 
 	lost := time.Now()
 	require.NoError(t, Each(t.site.Hosts, func(h *Host) error { return h.PowerOff(t.Context()) }))
-	t.ledger.gate.Lock()
 	func() {
-		defer t.ledger.gate.Unlock()
+		defer t.app.Hold()()
 		t.replaceAllHosts()
 		t.each([]*Host{t.db(1), t.db(4)}, takeKeyFromSafe)
 		t.initIsRefused("", "another installation publishes in this store")
@@ -47,7 +46,7 @@ func everythingIsGone(t *trial) {
 		ids := strings.Fields(t.sql(t.master(), "SELECT id FROM shop.ledger"))
 		require.NoError(t, t.hasAllUntil(shipped, ids))
 		assert.NoError(t, t.hasAllUntil(lost.Add(-15*time.Second), ids), "the recovery point objective")
-		t.note("%s; %d acknowledged writes were not shipped", t.setUp, t.ledger.keepOnly(ids))
+		t.note("%s; %d acknowledged writes were not shipped", t.setUp, t.app.KeepOnly(ids))
 	}()
 	t.mark()
 	t.awaitWrites()

@@ -28,7 +28,7 @@ func (t *trial) openShop() {
 	t.createShop(t.db(1))
 	t.sql(t.db(1), `USE shop; CREATE TABLE orders (id INT PRIMARY KEY, note CHAR(64)); SET cte_max_recursion_depth = 50000;
 		INSERT INTO orders WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000) SELECT i, SHA2(i, 256) FROM n`)
-	t.ledger = startLedger(t.site, t.db(1).Address+":3306")
+	t.app = startApplication(t.site, t.db(1).Address+":3306")
 	t.awaitWrites()
 	t.since = time.Now()
 }
@@ -39,7 +39,7 @@ func (t *trial) moveShop() {
 	want := t.sql(t.db(1), orders)
 	require.True(t, strings.HasPrefix(want, "50000\t"), want)
 	t.run(t.desk(), "failoverd doctor shop")
-	t.ledger.writeTo(proxy)
+	t.app.writeTo(proxy)
 	t.awaitWrites()
 	t.switchover()
 	for _, h := range t.site.Hosts {

@@ -41,12 +41,12 @@ func replaceHosts(t *trial) {
 	t.judgePart("the first host")
 
 	t.snapshotNow()
-	t.ledger.writeTo(t.master().Address + ":3306") // the proxy goes with the dump host
+	t.app.writeTo(t.master().Address + ":3306") // the proxy goes with the dump host
 	t.run(t.db(4), "rm -r /mnt/lost; cp -a /etc/failoverd /mnt/lost")
 	require.NoError(t, t.db(4).PowerOff(t.Context()))
 	t.newMachine(t.db(4))
 	t.replace(t.db(4), t.db(2))
-	t.ledger.writeTo(proxy)
+	t.app.writeTo(proxy)
 	t.assertRevoked(t.db(2), "/mnt/lost", "guard", "dump", "follower")
 	t.awaitAt(t.desk(), "the new dump service", func(p api.Product) bool { return p.Copies != nil && !p.Copies.Away })
 	t.snapshotNow()
@@ -111,7 +111,7 @@ func moveAndRemoveHost(t *trial) {
 // replaceLivingDumpHost sees that a dump host that was taken out ends its backups, also after a restart, and can leave.
 func (t *trial) replaceLivingDumpHost() {
 	dump := t.db(4)
-	t.ledger.writeTo(t.master().Address + ":3306") // the proxy goes with the dump host
+	t.app.writeTo(t.master().Address + ":3306") // the proxy goes with the dump host
 	token := tokenText.FindString(t.run(t.desk(), "failoverd token create --replace db4 --yes"))
 	t.run(dump, "systemctl restart failoverd-dump")
 	t.awaitScript(dump, "journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID failoverd-dump) | "+
@@ -120,7 +120,7 @@ func (t *trial) replaceLivingDumpHost() {
 	require.NoError(t, dump.PowerOff(t.Context()))
 	t.newMachine(dump)
 	t.run(dump, "failoverd enroll --yes "+token)
-	t.ledger.writeTo(proxy)
+	t.app.writeTo(proxy)
 	t.assertWhole()
 	t.snapshotNow()
 }
@@ -129,10 +129,10 @@ var tokenText = regexp.MustCompile(`fd1/\S+`)
 
 func oneLine(wrapped string) string { return strings.Join(strings.Fields(wrapped), " ") }
 
-// beginWrites starts the ledger, once each host has reported.
+// beginWrites starts the application, once each host has reported.
 func (t *trial) beginWrites() {
 	t.createShop(t.master())
-	t.ledger = startLedger(t.site, proxy)
+	t.app = startApplication(t.site, proxy)
 	t.awaitWrites()
 	t.assertWhole()
 	t.mark()

@@ -15,7 +15,7 @@ import (
 func (t *trial) setUpWithShop() {
 	t.setUpAsThePageSays()
 	t.createShop(t.db(1))
-	t.ledger = startLedger(t.site, proxy)
+	t.app = startApplication(t.site, proxy)
 	t.awaitWrites()
 	t.mark()
 }
@@ -57,8 +57,8 @@ func (t *trial) assertPlainMySQL() {
 func (t *trial) judgeWithoutWatchers() {
 	t.awaitWrites()
 	t.judgeRows(t.db(1))
-	t.ledger.close()
-	t.ledger = nil
+	t.app.close()
+	t.app = nil
 }
 
 func leaveEverywhere(t *trial) {
@@ -78,7 +78,7 @@ func leaveEverywhere(t *trial) {
 	t.leave(t.db(3), "") // and with it the quorum
 	t.leave(t.db(1), "")
 	t.assertNoClientError()
-	t.ledger.writeTo(t.db(1).Address + ":3306")
+	t.app.writeTo(t.db(1).Address + ":3306")
 	t.awaitScript(t.db(4), "! failoverd leave --dry-run | grep 'still use'")
 	t.leave(t.db(4), "")
 	assert.Contains(t, t.leave(t.db(4), ""), "nothing was changed")
@@ -97,7 +97,7 @@ func leaveEverywhere(t *trial) {
 
 func leaveWithoutWatchers(t *trial) {
 	t.setUpWithShop()
-	t.ledger.writeTo(t.db(1).Address + ":3306")
+	t.app.writeTo(t.db(1).Address + ":3306")
 	t.each(t.site.Hosts[:3], "systemctl stop failoverd-watcher")
 	assert.Contains(t, t.leave(t.db(2), ""), "goes on acknowledging")
 	t.each(t.site.Hosts[2:], `mysql -e 'STOP REPLICA IO_THREAD; SET GLOBAL rpl_semi_sync_replica_enabled = OFF; START REPLICA IO_THREAD'`)
@@ -119,7 +119,7 @@ func leaveWithoutWatchers(t *trial) {
 // leaveBeforeWatchersReturn has a majority come back in mode auto, and see the master die.
 func leaveBeforeWatchersReturn(t *trial) {
 	t.setUpWithShop()
-	t.ledger.writeTo(t.db(1).Address + ":3306")
+	t.app.writeTo(t.db(1).Address + ":3306")
 	t.each(t.site.Hosts[:3], "systemctl stop failoverd-watcher")
 	assert.Contains(t, t.leave(t.db(1), ""), "No watcher was told")
 	for _, h := range t.site.Hosts {

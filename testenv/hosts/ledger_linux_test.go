@@ -3,18 +3,17 @@ package hosts
 import (
 	"context"
 	"database/sql"
-	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/campaign"
-	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // proxy is where the applications of db4 reach the master.
@@ -30,104 +29,76 @@ const (
 	writeEvery = 20 * time.Millisecond
 )
 
-// ledger is an application on db4 that inserts rows all the time, and notes what it was told of each.
-type ledger struct {
+// application runs on db4 and inserts rows all the time.
+type application struct {
+	ledger.Writer
 	site *Site
 	tls  string
 	db   atomic.Pointer[sql.DB]
 	stop func()
 	busy sync.WaitGroup
-	// gate is held for reading during each write, so that a judge can have the table stand still.
-	gate sync.RWMutex
-
-	mu     sync.Mutex
-	writes []check.Write
 }
 
-func startLedger(site *Site, addr string) *ledger { return newLedger(site, addr, "") }
+func startApplication(site *Site, addr string) *application {
+	return startApplicationWithTLS(site, addr, "")
+}
 
-// newLedger starts a ledger whose connections have this TLSConfig of the driver.
-func newLedger(site *Site, addr, tls string) *ledger {
+// startApplicationWithTLS starts an application whose connections have this TLSConfig of the driver.
+func startApplicationWithTLS(site *Site, addr, tls string) *application {
 	ctx, stop := context.WithCancel(context.Background())
-	l := &ledger{site: site, stop: stop, tls: tls}
-	l.writeTo(addr)
-	for writer := range writers {
-		l.busy.Go(func() {
-			for n := 0; testenv.Pause(ctx, writeEvery) == nil; n++ {
-				l.write(ctx, fmt.Sprintf("%d-%d", writer, n))
+	a := &application{Writer: ledger.Writer{Statement: ledger.InsertID, Timeout: 15 * time.Second}, site: site, stop: stop, tls: tls}
+	a.writeTo(addr)
+	for range writers {
+		a.busy.Go(func() {
+			for testenv.Pause(ctx, writeEvery) == nil {
+				_, _ = a.Send(ctx, a.db.Load(), ledger.Write{Client: "db4"}) // the error is recorded
 			}
 		})
 	}
-	return l
+	return a
 }
 
 // writeTo is a change of the application's configuration.
-func (l *ledger) writeTo(addr string) {
+func (a *application) writeTo(addr string) {
 	config := mysql.NewConfig()
 	config.User, config.Passwd, config.Net, config.Addr, config.Logger = "shop", "shop-secret", "tcp", addr, &mysql.NopLogger{}
-	config.TLSConfig = l.tls
+	config.TLSConfig = a.tls
 	config.DialFunc = func(ctx context.Context, _, addr string) (net.Conn, error) {
-		return l.site.Subnet.Dial(ctx, "db4", addr)
+		return a.site.Subnet.Dial(ctx, "db4", addr)
 	}
 	connector, err := mysql.NewConnector(config)
 	if err != nil {
 		panic(err)
 	}
-	if old := l.db.Swap(sql.OpenDB(connector)); old != nil {
+	if old := a.db.Swap(sql.OpenDB(connector)); old != nil {
 		old.Close()
 	}
 }
 
-func (l *ledger) write(ctx context.Context, id string) {
-	l.gate.RLock()
-	defer l.gate.RUnlock()
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
-	defer cancel()
-	w := check.Write{ID: id, Sent: time.Now()}
-	_, err := l.db.Load().ExecContext(ctx, "INSERT INTO shop.ledger VALUES ('"+id+"')")
-	w.Known, w.Outcome = time.Now(), campaign.OutcomeOf(err)
-	if err != nil {
-		w.Error = err.Error()
-	}
-	l.note(w)
+func (a *application) close() {
+	a.stop()
+	a.busy.Wait()
+	a.db.Load().Close()
 }
 
-func (l *ledger) note(w check.Write) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.writes = append(l.writes, w)
+// assertRows fails the test unless ids, the rows of a host, have every acknowledged write, and none that was refused or is unknown to the
+// ledger. It returns how many are lost.
+func assertRows(t assert.TestingT, host string, writes ledger.Writes, ids []string) (lost int) {
+	verdict := ledger.Judge(writes, nil, ids)
+	assert.Empty(t, verdict.Lost, "acknowledged rows that %s lacks", host)
+	assert.Empty(t, verdict.Phantom, "rows at %s that were refused or rolled back", host)
+	return len(verdict.Lost)
 }
 
-func (l *ledger) read() []check.Write {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Clone(l.writes)
-}
+// failures counts the failed assertions of a check that is itself under test.
+type failures int
 
-// keepOnly forgets the writes whose rows are not among ids, and returns how many of those were acknowledged.
-func (l *ledger) keepOnly(ids []string) (acked int) {
-	ids = slices.Sorted(slices.Values(ids))
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.writes = slices.DeleteFunc(l.writes, func(w check.Write) bool {
-		_, kept := slices.BinarySearch(ids, w.ID)
-		if !kept && w.Outcome == check.Acked {
-			acked++
-		}
-		return !kept
-	})
-	return acked
-}
+func (f *failures) Errorf(string, ...any) { *f++ }
 
-func (l *ledger) close() {
-	l.stop()
-	l.busy.Wait()
-	l.db.Load().Close()
-}
-
-func rowsOf(ids []string) (rows []check.Row) {
-	for _, id := range ids {
-		rows = append(rows, check.Row{ID: id})
-	}
-	return rows
+func TestScenarioFailsWhenARowIsLost(t *testing.T) {
+	writes := ledger.Writes{{ID: "a", Outcome: ledger.Acked}, {ID: "b", Outcome: ledger.Acked}}
+	assertRows(t, "db1", writes, []string{"a", "b"})
+	var failed failures
+	assert.Equal(t, 1, assertRows(&failed, "db1", writes, []string{"a"}))
+	assert.EqualValues(t, 1, failed)
 }

@@ -2,7 +2,6 @@ package hosts
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/journal"
-	"github.com/failoverd/failoverd/testenv/campaign/check"
 )
 
 var mysqlUsers = map[string]string{"probe": "failoverd_probe", "control": "failoverd", "replication": "failoverd_repl",
@@ -59,10 +57,9 @@ func rotatePasswords(t *trial) {
 	assert.Zero(t, t.logins(former))
 	assert.Equal(t, len(now)*len(t.site.Hosts), t.logins(now))
 	t.awaitShipped(time.Now())
-	writes := slices.DeleteFunc(t.ledger.read(), func(w check.Write) bool { return w.Sent.Before(began) || w.Known.IsZero() })
-	pause, _ := check.Outage(writes, began)
-	t.note("its longest pause was %s", pause.Round(time.Millisecond))
-	assert.Empty(t, slices.DeleteFunc(writes, func(w check.Write) bool { return w.Outcome == check.Acked }), "writes that failed")
+	writes := t.app.Since(began)
+	t.note("its longest pause was %s", writes.Outage(began).Round(time.Millisecond))
+	assert.Empty(t, writes.Errors(), "writes that failed")
 	for _, e := range t.history() {
 		assert.Contains(t, []journal.Result{"", journal.ResultDone}, e.Result, "%+v", e)
 	}

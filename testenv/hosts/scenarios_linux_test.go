@@ -157,7 +157,7 @@ func (t *trial) begin(from beginning) {
 		}
 		t.awaitHealthy()
 		t.createShop(t.master())
-		t.ledger = startLedger(t.site, proxy)
+		t.app = startApplication(t.site, proxy)
 		t.awaitWrites()
 	}
 	t.endHoldDown()

@@ -33,7 +33,7 @@ func threeHosts(t *trial) {
 		assert.Contains(t, said, "watcher", "the refusal of %s at a web server says where it works", command)
 	}
 	t.createShop(t.db(1))
-	t.ledger = startLedger(t.site, proxy)
+	t.app = startApplication(t.site, proxy)
 	t.awaitWrites()
 	t.mark()
 	t.run(t.db(3), `systemctl daemon-reload; systemctl stop failoverd-dump; umount --lazy /srv/failoverd
@@ -57,7 +57,7 @@ func (t *trial) assertCommandsNeedNoFlags(hosts ...*Host) {
 	}
 }
 
-// assertClientIsNamed connects to the master from a host without a follower. A dry run must name that client, and not the ledger.
+// assertClientIsNamed connects to the master from a host without a follower. A dry run must name that client, and not the application.
 func (t *trial) assertClientIsNamed(from *Host) {
 	t.Helper()
 	t.run(from, "systemd-run --quiet --unit direct mysql -ushop -pshop-secret -h "+t.master().Address+" -e 'DO SLEEP(600)'")

@@ -23,7 +23,7 @@ func tlsRequired(t *trial) {
 		link     = "SELECT SSL_ALLOWED, SSL_CA_FILE FROM performance_schema.replication_connection_configuration"
 	)
 	t.awaitScript(t.desk(), verified)
-	t.ledger = newLedger(t.site, proxy, "skip-verify")
+	t.app = startApplicationWithTLS(t.site, proxy, "skip-verify")
 	t.awaitWrites()
 	t.endHoldDown()
 	t.mark()

@@ -19,14 +19,14 @@ import (
 	"github.com/failoverd/failoverd/internal/test/released"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // deployment is a site and the application that writes there.
 type deployment struct {
-	site   *Site
-	ledger *ledger // nil until there is something to write to
-	setUp  string  // the figures of the getting-started page
+	site  *Site
+	app   *application // nil until there is something to write to
+	setUp string       // the figures of the getting-started page
 	// chain has the hosts whose MySQL servers are in the product. It is nil when all are.
 	chain []*Host
 }
@@ -42,11 +42,11 @@ func (d *deployment) close(t *testing.T) {
 	if d == nil || d.site == nil {
 		return
 	}
-	if d.ledger != nil {
-		d.ledger.close()
+	if d.app != nil {
+		d.app.close()
 	}
 	assert.NoError(t, d.site.Close())
-	d.site, d.ledger = nil, nil
+	d.site, d.app = nil, nil
 }
 
 // trial is one scenario being played. Its methods end it when they fail, but for those that return an error.
@@ -262,17 +262,17 @@ func (t *trial) awaitWrites() {
 	t.Helper()
 	now := time.Now()
 	t.await("an acknowledged write", func() error {
-		writes := t.ledger.read()
-		if slices.ContainsFunc(writes, func(w check.Write) bool { return w.Outcome == check.Acked && w.Sent.After(now) }) {
+		if len(t.app.Since(now).Acked()) > 0 {
 			return nil
 		}
-		return fmt.Errorf("the latest: %+v", writes[max(0, len(writes)-1):])
+		failed := t.app.Writes().Errors()
+		return fmt.Errorf("the latest error: %+v", failed[max(0, len(failed)-1):])
 	})
 }
 
 // judge ends each scenario that has writes: the chain heals, and all servers have all acknowledged rows and no refused one.
 func (t *trial) judge() {
-	if t.ledger == nil {
+	if t.app == nil {
 		return
 	}
 	t.awaitHealthy()
@@ -281,24 +281,14 @@ func (t *trial) judge() {
 }
 
 func (t *trial) judgeRows(master *Host) {
-	t.ledger.gate.Lock()
-	defer t.ledger.gate.Unlock()
-	writes := t.ledger.read()
-	pause, _ := check.Outage(slices.DeleteFunc(slices.Clone(writes), func(w check.Write) bool { return w.Known.Before(t.since) }), t.since)
-	if first := slices.IndexFunc(writes, func(w check.Write) bool { return w.Outcome == check.Acked && w.Known.After(t.since) }); first >= 0 {
-		pause = max(pause, writes[first].Known.Sub(t.since))
-	}
-	acked := 0
-	for _, w := range writes {
-		if w.Outcome == check.Acked && w.Known.After(t.since) {
-			acked++
-		}
-	}
-	verdict := check.JudgeLedger(writes, nil, rowsOf(strings.Fields(t.sql(master, "SELECT id FROM shop.ledger"))))
-	t.figures = fmt.Sprintf("%d\t%d\t%.2f s", acked, len(verdict.Lost), pause.Seconds())
-	t.Logf("%d writes acknowledged, %d lost; the longest pause was %s", acked, len(verdict.Lost), pause.Round(time.Millisecond))
-	assert.Empty(t, verdict.Lost, "acknowledged rows that %s lacks", master.Name)
-	assert.Empty(t, verdict.Phantom, "rows at %s that were refused or rolled back", master.Name)
+	defer t.app.Hold()()
+	writes := t.app.Writes()
+	acked := writes.Acked().Where(func(w ledger.Write) bool { return w.Known.After(t.since) })
+	// The scenario's beginning counts as an acknowledgement: the first pause is measured from there.
+	pause := append(ledger.Writes{{Known: t.since, Outcome: ledger.Acked}}, acked...).Outage(t.since)
+	lost := assertRows(t, master.Name, writes, strings.Fields(t.sql(master, "SELECT id FROM shop.ledger")))
+	t.figures = fmt.Sprintf("%d\t%d\t%.2f s", len(acked), lost, pause.Seconds())
+	t.Logf("%d writes acknowledged, %d lost; the longest pause was %s", len(acked), lost, pause.Round(time.Millisecond))
 
 	checksum := mysqlCommand("CHECKSUM TABLE shop.ledger")
 	t.await("the same rows on all servers", func() error {

@@ -91,7 +91,7 @@ func reinstallFailoverd(t *trial) {
 func restartFollower(t *trial) {
 	var held []*sql.Conn
 	for range 130 { // their files need two messages
-		c, err := t.ledger.db.Load().Conn(t.Context())
+		c, err := t.app.db.Load().Conn(t.Context())
 		require.NoError(t, err)
 		defer c.Close()
 		_, err = c.ExecContext(t.Context(), "SET @mine = 1")
@@ -111,7 +111,7 @@ func restartFollower(t *trial) {
 // assertNoClientError is about the writes of this scenario.
 func (t *trial) assertNoClientError() {
 	t.awaitWrites()
-	for _, w := range t.ledger.read() {
+	for _, w := range t.app.Writes() {
 		if w.Known.After(t.since) {
 			assert.Empty(t, w.Error, "write %s", w.ID)
 		}

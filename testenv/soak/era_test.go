@@ -7,16 +7,16 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 func TestARestoreIsHeldAgainstTheHistoryOfItsTimeline(t *testing.T) {
 	at := func(second int64) time.Time { return time.Unix(1000+second, 0) }
-	write := func(id string, sent int64, outcome check.Outcome) check.Write {
-		return check.Write{ID: id, Sent: at(sent), Known: at(sent + 2), Outcome: outcome}
+	write := func(id string, sent int64, outcome ledger.Outcome) ledger.Write {
+		return ledger.Write{ID: id, Sent: at(sent), Known: at(sent + 2), Outcome: outcome}
 	}
-	sent := []check.Write{write("a", 0, check.Acked), write("b", 10, check.Acked), write("refused", 11, check.Failed),
-		write("unknown", 12, check.Unknown), write("accident", 20, check.Acked), write("c", 40, check.Acked)}
+	sent := ledger.Writes{write("a", 0, ledger.Acked), write("b", 10, ledger.Acked), write("refused", 11, ledger.Failed),
+		write("unknown", 12, ledger.Unknown), write("accident", 20, ledger.Acked), write("c", 40, ledger.Acked)}
 	old := &era{ended: at(30), gaps: []span{{at(3), at(5)}, {at(22), at(24)}}}
 	young := old.fork(sent, []string{"b", "a"}, at(35))
 	assert.True(t, young.inGap(at(4)) && old.inGap(at(23)))
@@ -38,7 +38,7 @@ func TestARestoreIsHeldAgainstTheHistoryOfItsTimeline(t *testing.T) {
 		"the abandoned accident is repeated":   {young, 50, "a b accident c", "abandoned; first accident"},
 		"a write of a later timeline is there": {old, 50, "a b accident c", "abandoned; first c"},
 	} {
-		findings := judgeRestore(c.of.writes(sent), span{at(c.moment), at(c.moment)}, strings.Fields(c.rows))
+		findings := ledger.JudgeRestore(c.of.writes(sent), at(c.moment), at(c.moment), strings.Fields(c.rows))
 		if c.says == "" {
 			assert.Empty(t, findings, name)
 		} else if assert.Len(t, findings, 1, name) {

@@ -15,7 +15,7 @@ func (r *round) keep(ctx context.Context, dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	writes, failed := json.MarshalIndent(r.load.since(r.began), "", " ")
+	writes, failed := json.MarshalIndent(r.load.writer.Since(r.began), "", " ")
 	files := map[string][]byte{"timeline.txt": []byte(r.timeline()), "writes.json": writes}
 	for name, args := range map[string][]string{
 		"history.txt": {"history", "-n", "200"}, "history.json": {"history", "-n", "200", "-o", "json"},

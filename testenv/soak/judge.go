@@ -6,7 +6,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 const (
@@ -53,15 +53,11 @@ func (cs claims) protected(t time.Time) bool {
 }
 
 // judgeLedger holds what clients were told against the IDs that the master had at the time read.
-func judgeLedger(writes []check.Write, ids []string, read time.Time, said claims) (lost int, findings []string) {
-	rows := make([]check.Row, len(ids))
-	for i, id := range ids {
-		rows[i].ID = id
-	}
-	ledger := check.JudgeLedger(writes, nil, rows)
-	var promised []check.Write
+func judgeLedger(writes ledger.Writes, ids []string, read time.Time, said claims) (lost int, findings []string) {
+	verdict := ledger.Judge(writes, nil, ids)
+	var promised ledger.Writes
 	for _, w := range writes {
-		if _, missing := slices.BinarySearch(ledger.Lost, w.ID); missing && w.Known.Before(read) {
+		if _, missing := slices.BinarySearch(verdict.Lost, w.ID); missing && w.Known.Before(read) {
 			lost++
 			if said.protected(w.Known) {
 				promised = append(promised, w)
@@ -72,14 +68,14 @@ func judgeLedger(writes []check.Write, ids []string, read time.Time, said claims
 		findings = append(findings, fmt.Sprintf("%d writes are lost that were acknowledged while status said protected; first %s, by %s at %s",
 			len(promised), promised[0].ID, promised[0].Server, promised[0].Known.Format(clock)))
 	}
-	if n := len(ledger.Phantom); n > 0 {
-		findings = append(findings, fmt.Sprintf("%d writes that were refused are there; first %s", n, ledger.Phantom[0]))
+	if n := len(verdict.Phantom); n > 0 {
+		findings = append(findings, fmt.Sprintf("%d writes that were refused are there; first %s", n, verdict.Phantom[0]))
 	}
 	return lost, findings
 }
 
 // judgeStandstills finds the first time at which web servers had tried in vain for long, and status did not tell.
-func judgeStandstills(writes []check.Write, said claims) []string {
+func judgeStandstills(writes ledger.Writes, said claims) []string {
 	var since time.Time
 	for _, w := range writes {
 		switch {

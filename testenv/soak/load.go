@@ -3,15 +3,13 @@ package soak
 import (
 	"context"
 	"database/sql"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/campaign"
-	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -34,8 +32,7 @@ type load struct {
 	pinned atomic.Pointer[testenv.Server]
 	held   atomic.Bool
 
-	mu     sync.Mutex
-	writes []check.Write // in the order in which they were sent
+	writer ledger.Writer
 }
 
 func newLoad(ctx context.Context, s *stage.Stage) (l *load, err error) {
@@ -96,32 +93,12 @@ func (l *load) hold() (release func()) {
 func (l *load) insert(ctx context.Context, client, server string, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	l.mu.Lock()
-	n := len(l.writes)
-	w := check.Write{ID: fmt.Sprintf("%08d", n), Client: client, Server: server, Sent: time.Now(), Outcome: check.Unknown}
-	l.writes = append(l.writes, w)
-	l.mu.Unlock()
-	_, err := l.pools[server].ExecContext(ctx, fmt.Sprintf("INSERT INTO ledger (id, web, epoch) VALUES ('%s', '%s', 0)", w.ID, client))
-	w.Known, w.Outcome = time.Now(), campaign.OutcomeOf(err)
-	if err != nil {
-		w.Error = err.Error()
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.writes[n] = w
-}
-
-// since are the writes that were sent after t. Those without an answer so far are unknown.
-func (l *load) since(t time.Time) []check.Write {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	first, _ := slices.BinarySearchFunc(l.writes, t, func(w check.Write, t time.Time) int { return w.Sent.Compare(t) })
-	return slices.Clone(l.writes[first:])
+	_, _ = l.writer.Send(ctx, l.pools[server], ledger.Write{Client: client, Server: server}) // the error is recorded
 }
 
 // flows says whether a web server's write of the last two seconds was acknowledged.
 func (l *load) flows() bool {
-	return slices.ContainsFunc(l.since(time.Now().Add(-2*time.Second)), served)
+	return slices.ContainsFunc(l.writer.Since(time.Now().Add(-2*time.Second)), served)
 }
 
-func served(w check.Write) bool { return w.Client == web && w.Outcome == check.Acked }
+func served(w ledger.Write) bool { return w.Client == web && w.Outcome == ledger.Acked }

@@ -116,7 +116,7 @@ func (r *round) restoreChain(ctx context.Context, w wish) error {
 	if err := all.Wait(); err != nil {
 		return err
 	}
-	sent := r.load.since(time.Time{})
+	sent := r.load.writer.Writes()
 	r.Restores.ToMaster++
 	r.judgeRestored(w, w.era.writes(sent), got[0])
 	for i, spec := range specs[1:] {

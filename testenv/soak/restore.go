@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // restoreAtMost limits one restore.
@@ -91,6 +92,6 @@ func (r *round) restoreInto(ctx context.Context, s *testenv.Server, w wish) (got
 	if err := errors.Join(json.Unmarshal(out, &got), despiteReadOnly(ctx, s, dismissSQL), checkPages(ctx, s)); err != nil {
 		return got, err
 	}
-	got.ids, err = column(ctx, s, "SELECT id FROM shop.ledger")
+	got.ids, err = ledger.IDs(ctx, s.DB())
 	return got, err
 }

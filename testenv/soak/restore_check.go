@@ -9,7 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 const (
@@ -165,22 +165,23 @@ func (r *round) checkRestore(ctx context.Context, w wish) restored {
 	default:
 		r.Restores.ToMoment++
 	}
-	history := w.era.writes(r.load.since(time.Time{}))
+	history := w.era.writes(r.load.writer.Writes())
 	if w.era == r.era() { // the master knows what became of the writes without an answer
-		ids, err := column(ctx, r.inSeat(master), "SELECT id FROM shop.ledger")
+		ids, err := ledger.IDs(ctx, r.inSeat(master).DB())
 		if err != nil {
 			r.findf("status says healthy, but the master cannot be read: %v", err)
 			return got
 		}
-		history = among(w.era.writes(r.load.since(time.Time{})), ids)
+		history = w.era.writes(r.load.writer.Writes()).Among(ids)
 	}
 	r.judgeRestored(w, history, got)
 	return got
 }
 
 // judgeRestored holds a restore against a history, and learns the number of its timeline.
-func (r *round) judgeRestored(w wish, history []check.Write, got restored) {
-	for _, finding := range judgeRestore(history, w.reach(), got.ids) {
+func (r *round) judgeRestored(w wish, history ledger.Writes, got restored) {
+	reach := w.reach()
+	for _, finding := range ledger.JudgeRestore(history, reach.from, reach.to, got.ids) {
 		r.findf("%s %s", w, finding)
 	}
 	switch {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // The limits of a round's parts. They are wide, for a machine that is busy with other seeds.
@@ -119,12 +119,12 @@ func (r *round) finish(ctx context.Context) {
 	if r.Dump != nil && len(r.Findings) == 0 && r.Lost == 0 && !r.Script.triesStatus() {
 		r.checkBackups(ctx)
 	}
-	writes, said := r.load.since(r.began), r.said()
-	ofThisChain := slices.DeleteFunc(slices.Clone(writes), func(w check.Write) bool { return w.Sent.Before(r.era().began) })
+	writes, said := r.load.writer.Since(r.began), r.said()
+	ofThisChain := writes.Where(func(w ledger.Write) bool { return !w.Sent.Before(r.era().began) })
 	r.Findings = append(r.Findings, judgeStandstills(ofThisChain, said)...)
 	r.Promotions = r.product().Epoch - r.epoch
 	for _, w := range writes {
-		if w.Outcome == check.Acked {
+		if w.Outcome == ledger.Acked {
 			r.Acked++
 			if said.protected(w.Known) {
 				r.Promised++

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/campaign/check"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -88,8 +88,8 @@ func (r *round) loseHost(ctx context.Context, s *testenv.Server) (at time.Time, 
 // awaitWrites waits until a web server's write is acknowledged that was sent after since, and returns how long after since that was.
 func (r *round) awaitWrites(ctx context.Context, since time.Time, atMost time.Duration) (took time.Duration, back bool) {
 	for {
-		if acked := slices.DeleteFunc(r.load.since(since), func(w check.Write) bool { return !served(w) }); len(acked) > 0 {
-			return slices.MinFunc(acked, func(a, b check.Write) int { return a.Known.Compare(b.Known) }).Known.Sub(since), true
+		if acked := r.load.writer.Since(since).Where(served); len(acked) > 0 {
+			return slices.MinFunc(acked, func(a, b ledger.Write) int { return a.Known.Compare(b.Known) }).Known.Sub(since), true
 		}
 		if time.Since(since) > atMost || testenv.Pause(ctx, writeEvery) != nil {
 			return time.Since(since), false
@@ -110,14 +110,14 @@ func (r *round) readStatus(ctx context.Context) (api.Product, error) {
 		return p, errors.New("status has no summary or no readiness")
 	}
 	r.Trials.Levels++
-	if finding := judgeLevel(p.Level(), p.Summary.Writes, r.load.since(asked.Add(-hangsShow)), asked); finding != "" {
+	if finding := judgeLevel(p.Level(), p.Summary.Writes, r.load.writer.Since(asked.Add(-hangsShow)), asked); finding != "" {
 		r.findf("%s", finding)
 	}
 	return p, nil
 }
 
 // judgeLevel holds what status said against the writes of the time hangsShow before it was asked for.
-func judgeLevel(level summary.Level, said topology.Claim, writes []check.Write, asked time.Time) string {
+func judgeLevel(level summary.Level, said topology.Claim, writes ledger.Writes, asked time.Time) string {
 	acked, troubled := false, false
 	for _, w := range writes {
 		acked = acked || served(w)

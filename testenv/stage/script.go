@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // Script is a scenario: it causes an event, which failoverd answers with one plan, and afterwards may repair it.
@@ -202,11 +203,11 @@ func (s *Stage) awaitAnswer(ctx context.Context, script Script, known int) (jour
 func (s *Stage) awaitWrites(ctx context.Context, epoch uint64) error {
 	for _, w := range s.Webs {
 		if err := await(ctx, w.Name+" to write again", 30*time.Second, func(context.Context) error {
-			ledger, err := ReadLedger(w.Ledger)
+			writes, err := ledger.ReadFile(w.Ledger)
 			if err != nil {
 				return err
 			}
-			if n := len(ledger); n == 0 || ledger[n-1].Epoch < epoch || ledger[n-1].Outcome != Acked {
+			if n := len(writes); n == 0 || writes[n-1].Epoch < epoch || writes[n-1].Outcome != ledger.Acked {
 				return errors.New("it does not yet; " + tail(w.Follow.Output()))
 			}
 			return nil
@@ -268,23 +269,14 @@ func (s *Stage) rebuilt(ctx context.Context, name string) (saved string, err err
 
 // judge stops the writes and holds the result against the promises.
 func (s *Stage) judge(ctx context.Context, r *Result, script Script, at time.Time, promoted int) error {
-	var ledgers []Ledger
 	for _, w := range s.Webs {
 		if err := w.Stop(); err != nil {
 			return err
 		}
-		ledger, err := ReadLedger(w.Ledger)
-		if err != nil {
-			return err
-		}
-		ledgers = append(ledgers, ledger)
-		r.WriteOutageMs = max(r.WriteOutageMs, ledger.Outage(at).Milliseconds())
 	}
-	j, err := Judge(ctx, s.Chain.Server(r.To), ledgers...)
-	if err != nil {
+	if err := s.judgeWrites(ctx, r, at); err != nil {
 		return err
 	}
-	r.WritesAcked, r.WritesFailed, r.WritesUnknown, r.WritesLost, r.WritesPhantom = j.Acked, j.Failed, j.Unknown, len(j.Lost), len(j.Phantom)
 	all, err := s.Promotions(ctx)
 	if err != nil {
 		return err
@@ -294,19 +286,36 @@ func (s *Stage) judge(ctx context.Context, r *Result, script Script, at time.Tim
 	if script.Stays {
 		expected = 0
 	}
-	for _, promise := range []struct {
-		broken bool
-		what   string
-	}{
-		{r.WritesLost > 0, fmt.Sprintf("%d acknowledged writes are lost", r.WritesLost)},
-		{r.WritesPhantom > 0, fmt.Sprintf("%d refused writes are there", r.WritesPhantom)},
-		{r.Promotions != expected, fmt.Sprintf("%d promotions instead of %d", r.Promotions, expected)},
-		{r.WriteOutageMs > slack*script.AtMost.Milliseconds(), fmt.Sprintf("the write outage was %d ms, the promise is %d ms",
-			r.WriteOutageMs, script.AtMost.Milliseconds())},
-	} {
-		if promise.broken {
-			r.Broken = append(r.Broken, promise.what)
+	if r.Promotions != expected {
+		r.Broken = append(r.Broken, fmt.Sprintf("%d promotions instead of %d", r.Promotions, expected))
+	}
+	if promised := script.AtMost.Milliseconds(); r.WriteOutageMs > slack*promised {
+		r.Broken = append(r.Broken, fmt.Sprintf("the write outage was %d ms, the promise is %d ms", r.WriteOutageMs, promised))
+	}
+	return nil
+}
+
+// judgeWrites compares the web servers' ledgers with the new master, and measures the outage after the event.
+func (s *Stage) judgeWrites(ctx context.Context, r *Result, event time.Time) error {
+	var ledgers []ledger.Writes
+	for _, w := range s.Webs {
+		writes, err := ledger.ReadFile(w.Ledger)
+		if err != nil {
+			return err
 		}
+		ledgers = append(ledgers, writes)
+		r.WriteOutageMs = max(r.WriteOutageMs, writes.Outage(event).Milliseconds())
+	}
+	v, err := ledger.JudgeServer(ctx, s.Chain.Server(r.To), ledgers...)
+	if err != nil {
+		return err
+	}
+	r.WritesAcked, r.WritesFailed, r.WritesUnknown, r.WritesLost, r.WritesPhantom = v.Acked, v.Failed, v.Unknown, len(v.Lost), len(v.Phantom)
+	if r.WritesLost > 0 {
+		r.Broken = append(r.Broken, fmt.Sprintf("%d acknowledged writes are lost", r.WritesLost))
+	}
+	if r.WritesPhantom > 0 {
+		r.Broken = append(r.Broken, fmt.Sprintf("%d refused writes are there", r.WritesPhantom))
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // Web is one web server: a process that writes through its rendered config, and the follower that keeps this config up
@@ -23,15 +24,12 @@ type Web struct {
 	Ledger string
 }
 
-const ledgerTable = `CREATE TABLE IF NOT EXISTS shop.ledger (
-  id VARCHAR(40) PRIMARY KEY, web VARCHAR(20) NOT NULL, epoch BIGINT NOT NULL, at TIMESTAMP(6) DEFAULT CURRENT_TIMESTAMP(6))`
-
 func (s *Stage) makeLedger(ctx context.Context) error {
 	master := s.Chain.At(testenv.Master)
 	if s.options.Chain.Bare {
 		return nil
 	}
-	return master.Exec(ctx, ledgerTable)
+	return master.Exec(ctx, ledger.CreateTable)
 }
 
 // webTemplate is the config file of a demo web server.
@@ -53,8 +51,8 @@ func (s *Stage) startWebs(ctx context.Context) error {
 	}
 	for _, w := range s.Webs {
 		if err := await(ctx, w.Name+" to write", timeout, func(context.Context) error {
-			ledger, err := ReadLedger(w.Ledger)
-			if err == nil && ledger.Acked() == 0 {
+			writes, err := ledger.ReadFile(w.Ledger)
+			if err == nil && len(writes.Acked()) == 0 {
 				err = errors.New("no write acknowledged yet; " + tail(w.Follow.Output()))
 			}
 			return err

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // Reign is a master's time, which lasts until the next one's begins.
@@ -19,7 +21,7 @@ type Reign struct {
 // DualAck is an acknowledgement by a server that was not the master at any moment between the client's sending and
 // its hearing of it.
 type DualAck struct {
-	Write Write `json:"write"`
+	Write ledger.Write `json:"write"`
 	// Master is the master since Epoch.
 	Master string `json:"master"`
 	Epoch  uint64 `json:"epoch"`
@@ -33,12 +35,12 @@ func (d DualAck) String() string {
 // DualAckers returns the acknowledged writes that were sent to a server that was no longer the master, and did not
 // become it again before the answer. A write that was sent before a promotion and answered after it does not count: the
 // answer may have waited in the client's socket. If the old master really committed it afterwards, the new one lacks it,
-// and JudgeLedger calls it lost. Reigns are the known ones; the first began before all writes.
-func DualAckers(writes []Write, reigns []Reign) []DualAck {
+// and ledger.Judge calls it lost. Reigns are the known ones; the first began before all writes.
+func DualAckers(writes []ledger.Write, reigns []Reign) []DualAck {
 	reigns = opened(writes, reigns)
 	var out []DualAck
 	for _, w := range writes {
-		if w.Outcome != Acked {
+		if w.Outcome != ledger.Acked {
 			continue
 		}
 		mastered, last := false, Reign{}
@@ -58,12 +60,12 @@ func DualAckers(writes []Write, reigns []Reign) []DualAck {
 }
 
 // opened puts the reigns in order. A server that acknowledged something was open by then.
-func opened(writes []Write, reigns []Reign) []Reign {
+func opened(writes []ledger.Write, reigns []Reign) []Reign {
 	out := slices.Clone(reigns)
 	slices.SortFunc(out, func(a, b Reign) int { return a.Early.Compare(b.Early) })
 	for i, r := range out {
 		for _, w := range writes {
-			if w.Outcome == Acked && w.Server == r.Server && !w.Known.Before(r.Early) && w.Known.Before(out[i].Opened) {
+			if w.Outcome == ledger.Acked && w.Server == r.Server && !w.Known.Before(r.Early) && w.Known.Before(out[i].Opened) {
 				out[i].Opened = w.Known
 			}
 		}

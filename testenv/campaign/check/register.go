@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
 // Kind is what was done to a register.
@@ -30,11 +32,11 @@ type Operation struct {
 	// Value is what was written, or read.
 	Value int64 `json:"value"`
 	// Expected is what Swap wanted to find; Swapped whether it did.
-	Expected int64     `json:"expected,omitempty"`
-	Swapped  bool      `json:"swapped,omitempty"`
-	Sent     time.Time `json:"sent"`
-	Known    time.Time `json:"known"`
-	Outcome  Outcome   `json:"outcome"`
+	Expected int64          `json:"expected,omitempty"`
+	Swapped  bool           `json:"swapped,omitempty"`
+	Sent     time.Time      `json:"sent"`
+	Known    time.Time      `json:"known"`
+	Outcome  ledger.Outcome `json:"outcome"`
 }
 
 func (o Operation) String() string {
@@ -68,9 +70,9 @@ var register = porcupine.Model{
 		case o.Kind == Read:
 			return value == o.Value, value
 		case value != o.Expected:
-			return o.Outcome == Unknown || !o.Swapped, value
+			return o.Outcome == ledger.Unknown || !o.Swapped, value
 		}
-		return o.Outcome == Unknown || o.Swapped, o.Value
+		return o.Outcome == ledger.Unknown || o.Swapped, o.Value
 	},
 }
 
@@ -79,11 +81,11 @@ var register = porcupine.Model{
 func JudgeRegisters(operations []Operation, timeout time.Duration) Registers {
 	byKey := map[string][]porcupine.Operation{}
 	for i, o := range operations {
-		if o.Outcome == Failed || o.Outcome == Unknown && (o.Kind == Read || o.Kind == Swap && !o.Swapped) {
+		if o.Outcome == ledger.Failed || o.Outcome == ledger.Unknown && (o.Kind == Read || o.Kind == Swap && !o.Swapped) {
 			continue
 		}
 		returned := o.Known.UnixNano()
-		if o.Outcome == Unknown {
+		if o.Outcome == ledger.Unknown {
 			returned = never + int64(i)
 		}
 		byKey[o.Key] = append(byKey[o.Key], porcupine.Operation{ClientId: o.Client, Input: o, Call: o.Sent.UnixNano(), Return: returned})

@@ -21,6 +21,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -59,22 +60,6 @@ func startedFor(t *testing.T, dir, user, password string) *sql.DB {
 	require.EventuallyWithT(t, func(c *assert.CollectT) { assert.NoError(c, db.PingContext(t.Context()), program.Output()) },
 		2*time.Minute, 100*time.Millisecond)
 	return db
-}
-
-// ledgerOf are the writes that a server holds.
-func ledgerOf(t *testing.T, db *sql.DB) map[string]bool {
-	t.Helper()
-	rows, err := db.QueryContext(t.Context(), "SELECT id FROM shop.ledger")
-	require.NoError(t, err)
-	defer rows.Close()
-	out := map[string]bool{}
-	for rows.Next() {
-		var id string
-		require.NoError(t, rows.Scan(&id))
-		out[id] = true
-	}
-	require.NoError(t, rows.Err())
-	return out
 }
 
 // TestCopiesComeBackFromTheStore is one deployment of stock Debian servers to which all of it
@@ -165,21 +150,15 @@ func failedOver(t *testing.T, s *stage.Stage) {
 	code, out, errs := onTheDumpMachine(t, s, "restore", s.Product, "--new", dir, "--to-time", moment.UTC().Format(time.RFC3339Nano))
 	require.Equal(t, e2e.ExitDone, code, errs)
 	t.Log(out)
-	there := ledgerOf(t, started(t, dir))
-	surviving := ledgerOf(t, s.Master(t.Context()).DB())
-	for id := range there {
-		require.True(t, surviving[id], "%s is in the copy and not in the history that survived", id)
+	there := e2e.Must(ledger.IDs(t.Context(), started(t, dir)))
+	surviving := e2e.Must(ledger.IDs(t.Context(), s.Master(t.Context()).DB()))
+	slices.Sort(surviving)
+	for _, id := range there {
+		_, survived := slices.BinarySearch(surviving, id)
+		require.True(t, survived, "%s is in the copy and not in the history that survived", id)
 	}
-	for _, ledger := range e2e.Ledgers(t, s) {
-		for _, w := range ledger {
-			if at := time.UnixMicro(w.Micros - w.Took); at.After(moment) {
-				require.False(t, there[w.ID], "%s was written later", w.ID)
-			}
-			if w.Outcome == stage.Acked && time.UnixMicro(w.Micros).Before(moment) {
-				require.True(t, there[w.ID], "%s was acknowledged before that", w.ID)
-			}
-		}
-	}
+	writes := slices.Concat(e2e.Ledgers(t, s)...)
+	require.Empty(t, ledger.JudgeRestore(writes, moment, moment, writes.Own(there)))
 	root := rootOf(t, dir)
 	isDebians(t, root)
 	e2e.StartStopped(t, s)
@@ -244,22 +223,10 @@ func everythingGone(t *testing.T, s *stage.Stage, strict *testenv.StrictS3) {
 	require.Equal(t, e2e.ExitDone, code, errs)
 	t.Log(out)
 	assert.Contains(t, out, "transactions up to", "the binary log was replayed too")
-	there := ledgerOf(t, started(t, dir))
-	acked, missing := 0, []string{}
-	for _, ledger := range e2e.Ledgers(t, s) {
-		for _, w := range ledger {
-			switch {
-			case w.Outcome == stage.Failed:
-				assert.NotContains(t, there, w.ID, "it was refused")
-			case w.Outcome == stage.Acked && w.Micros < gone.Add(-15*time.Second).UnixMicro():
-				acked++
-				if !there[w.ID] {
-					missing = append(missing, w.ID)
-				}
-			}
-		}
-	}
-	assert.Empty(t, missing, "acknowledged 15 s before the end, and gone")
+	there := e2e.Must(ledger.IDs(t.Context(), started(t, dir)))
+	writes, promised := slices.Concat(e2e.Ledgers(t, s)...), gone.Add(-15*time.Second)
+	assert.Empty(t, ledger.JudgeRestore(writes, promised, time.Now(), writes.Own(there)), "all but the last 15 s must be there")
+	acked := len(writes.Acked().Where(func(w ledger.Write) bool { return w.Known.Before(promised) }))
 	assert.Greater(t, acked, 100)
 	t.Logf("%d rows are there, all %d that were acknowledged 15 s before among them", len(there), acked)
 }

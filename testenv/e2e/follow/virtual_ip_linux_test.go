@@ -1,8 +1,6 @@
 package follow
 
 import (
-	"context"
-	"crypto/rand"
 	"database/sql"
 	"net"
 	"net/http"
@@ -11,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -22,8 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/campaign"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -88,15 +85,15 @@ func TestVirtualIPFollowsTheMaster(t *testing.T) {
 			require.NoError(t, event.begin(master))
 			e2e.AwaitEpoch(t, s, epoch+1)
 			v.awaitWrites(t)
-			t.Logf("MySQL %s: writes stopped for %s", s.Chain.Install.Version, v.ledger().Outage(began).Round(time.Millisecond))
+			t.Logf("MySQL %s: writes stopped for %s", s.Chain.Install.Version, v.writer.Writes().Outage(began).Round(time.Millisecond))
 			if event.end != nil {
 				ended := time.Now()
 				require.NoError(t, event.end(master))
 				e2e.AwaitHealthy(t, s)
 				v.awaitWrites(t)
-				t.Logf("while the old master returned, for %s", v.ledger().Outage(ended).Round(time.Millisecond))
+				t.Logf("while the old master returned, for %s", v.writer.Writes().Outage(ended).Round(time.Millisecond))
 			}
-			j, err := stage.Judge(t.Context(), s.Master(t.Context()), v.ledger())
+			j, err := ledger.JudgeServer(t.Context(), s.Master(t.Context()), v.writer.Writes())
 			require.NoError(t, err)
 			assert.Empty(t, j.Lost, "acknowledged writes that are not there")
 			assert.Empty(t, j.Phantom, "refused writes that are there")
@@ -115,8 +112,7 @@ type virtualIP struct {
 	// path is PATH with the mysql client of the servers' version.
 	path string
 
-	mu     sync.Mutex
-	writes stage.Ledger
+	writer ledger.Writer
 }
 
 // startVirtualIP follows docs/virtual-ip.md, with a directory for each server in place of /etc/keepalived.
@@ -125,7 +121,7 @@ func startVirtualIP(t *testing.T, s *stage.Stage) *virtualIP {
 	require.NoError(t, err)
 	require.NotEmpty(t, s.Chain.Install.Mysql, "the checks need the mysql client")
 	v := &virtualIP{stage: s, address: netip.MustParseAddr(s.Chain.Machine()).Prev().String(),
-		path: "PATH=" + filepath.Dir(s.Chain.Install.Mysql) + ":" + os.Getenv("PATH")}
+		path: "PATH=" + filepath.Dir(s.Chain.Install.Mysql) + ":" + os.Getenv("PATH"), writer: ledger.Writer{Timeout: time.Second}}
 	read := func(path string) string { return string(e2e.Must(os.ReadFile("../../../" + path))) }
 	example := func(language string) string {
 		return regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(read("docs/virtual-ip.md"))[1]
@@ -163,32 +159,13 @@ func startVirtualIP(t *testing.T, s *stage.Stage) *virtualIP {
 	t.Cleanup(client.Wait)
 	client.Go(func() {
 		defer db.Close()
-		for testenv.Pause(t.Context(), 20*time.Millisecond) == nil {
-			v.write(t.Context(), db)
-		}
+		v.writer.Run(t.Context(), db, 20*time.Millisecond, ledger.Write{Client: "client"})
 	})
 	return v
 }
 
 func (v *virtualIP) dir(server *testenv.Server) string {
 	return filepath.Join(v.stage.Dir, "keepalived-"+server.Name)
-}
-
-// write inserts a row, and gives up after a second.
-func (v *virtualIP) write(ctx context.Context, db *sql.DB) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	id := rand.Text()
-	_, err := db.ExecContext(ctx, "INSERT INTO ledger (id, web, epoch) VALUES (?, 'client', 0)", id)
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.writes = append(v.writes, stage.Write{ID: id, Outcome: stage.Outcome(campaign.OutcomeOf(err)), Micros: time.Now().UnixMicro()})
-}
-
-func (v *virtualIP) ledger() stage.Ledger {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return slices.Clone(v.writes)
 }
 
 // awaitWrites waits until the master alone has the address, and then for more acknowledged writes.
@@ -202,8 +179,8 @@ func (v *virtualIP) awaitWrites(t *testing.T) {
 			assert.Equal(c, server == master, len(shown) > 0, "whether %s has the address", server.Name)
 		}
 	}, e2e.Timeout, 200*time.Millisecond)
-	before := v.ledger().Acked()
-	require.Eventually(t, func() bool { return v.ledger().Acked() >= before+10 }, e2e.Timeout, 20*time.Millisecond)
+	before := len(v.writer.Writes().Acked())
+	require.Eventually(t, func() bool { return len(v.writer.Writes().Acked()) >= before+10 }, e2e.Timeout, 20*time.Millisecond)
 }
 
 // check runs the server's keepalived-check.

@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -114,7 +115,7 @@ func TestAPersonGoesOnWithoutWhatIsLost(t *testing.T) {
 	assert.Contains(t, out, "ALL DATA of db1")
 	assert.Contains(t, out, "saved to the object store first")
 	t.Log(out)
-	j, err := stage.Judge(ctx, s.Master(ctx), e2e.Ledgers(t, s)...)
+	j, err := ledger.JudgeServer(ctx, s.Master(ctx), e2e.Ledgers(t, s)...)
 	require.NoError(t, err)
 	t.Logf("%d acknowledged, %d of them lost as accepted", j.Acked, len(j.Lost))
 	assert.NotEmpty(t, j.Lost, "else nothing was tested")

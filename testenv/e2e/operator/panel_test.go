@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/testenv/browser"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -67,7 +68,7 @@ func TestSwitchoversInTheBrowserLoseNothing(t *testing.T) {
 	for _, w := range s.Webs {
 		require.NoError(t, w.Stop())
 	}
-	judged, err := stage.Judge(ctx, s.Master(ctx), e2e.Ledgers(t, s)...)
+	judged, err := ledger.JudgeServer(ctx, s.Master(ctx), e2e.Ledgers(t, s)...)
 	require.NoError(t, err)
 	t.Logf("%+v", judged)
 	assert.NotZero(t, judged.Acked)

@@ -2,11 +2,9 @@ package protected
 
 import (
 	"context"
-	"crypto/rand"
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -14,7 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/stage"
+	"github.com/failoverd/failoverd/testenv/ledger"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // load has a client at every server of the chain, which writes whenever that one lets it and waits for each answer. So it
@@ -22,11 +21,7 @@ import (
 // tell failoverd what it has to know by itself.
 type load struct {
 	pools map[*testenv.Server]*sql.DB
-	// writing is read-locked during each write.
-	writing sync.RWMutex
-
-	mu    sync.Mutex
-	acked stage.Ledger
+	ledger.Writer
 }
 
 func startLoad(t *testing.T, chain *testenv.Chain) *load {
@@ -43,9 +38,7 @@ func startLoad(t *testing.T, chain *testenv.Chain) *load {
 	for s, pool := range l.pools {
 		clients.Go(func() {
 			defer pool.Close()
-			for testenv.Pause(t.Context(), 40*time.Millisecond) == nil {
-				_ = l.insert(t.Context(), s) // only what was acknowledged counts
-			}
+			l.Run(t.Context(), pool, 40*time.Millisecond, ledger.Write{Client: "web", Server: s.Name})
 		})
 	}
 	return l
@@ -56,29 +49,12 @@ func insertSQL(id string) string {
 }
 
 func (l *load) insert(ctx context.Context, s *testenv.Server) error {
-	l.writing.RLock()
-	defer l.writing.RUnlock()
-	id := rand.Text()
-	if _, err := l.pools[s].ExecContext(ctx, insertSQL(id)); err != nil {
-		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.acked = append(l.acked, stage.Write{ID: id, Outcome: stage.Acked})
-	return nil
+	_, err := l.Send(ctx, l.pools[s], ledger.Write{Client: "web", Server: s.Name})
+	return err
 }
 
-// hold returns when no write is under way. None begins until resume, which may be called twice.
-func (l *load) hold() (resume func()) {
-	l.writing.Lock()
-	return sync.OnceFunc(l.writing.Unlock)
-}
-
-func (l *load) ledger() stage.Ledger {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Clone(l.acked)
-}
+// acked returns the writes that were acknowledged so far.
+func (l *load) acked() ledger.Writes { return l.Writes().Acked() }
 
 // writesFlow waits for a few more acknowledged writes.
 func (d *deployment) writesFlow() {
@@ -95,9 +71,9 @@ func (d *deployment) writesFlowFor(span time.Duration) {
 
 func (d *deployment) writes(more int) {
 	d.t.Helper()
-	wanted := len(d.load.ledger()) + more
+	wanted := len(d.load.acked()) + more
 	d.eventually("writes go on", func(context.Context) error {
-		if len(d.load.ledger()) < wanted {
+		if len(d.load.acked()) < wanted {
 			return errors.New("too few were acknowledged")
 		}
 		return nil
@@ -107,21 +83,30 @@ func (d *deployment) writes(more int) {
 // nothingIsLost requires that the master has every write that was acknowledged so far.
 func (d *deployment) nothingIsLost() {
 	d.t.Helper()
-	d.do(hasAll(d.masterNow(), d.load.ledger()))
+	d.do(hasAll(d.masterNow(), d.load.acked()))
 }
 
 // getsAllWrites waits until a server has every write that was acknowledged so far.
 func (d *deployment) getsAllWrites(s *testenv.Server) {
 	d.t.Helper()
-	d.eventually(s.Name+" has all writes", hasAll(s, d.load.ledger()))
+	d.eventually(s.Name+" has all writes", hasAll(s, d.load.acked()))
 }
 
-func hasAll(s *testenv.Server, ledger stage.Ledger) func(context.Context) error {
+func hasAll(s *testenv.Server, writes ledger.Writes) func(context.Context) error {
 	return func(ctx context.Context) error {
-		j, err := stage.Judge(ctx, s, ledger)
+		j, err := ledger.JudgeServer(ctx, s, writes)
 		if len(j.Lost) > 0 {
 			return fmt.Errorf("%s lacks %d of %d acknowledged writes", s.Name, len(j.Lost), j.Acked)
 		}
 		return err
 	}
+}
+
+func TestHasAllReportsALostRow(t *testing.T) {
+	server, db := mysqltest.LedgerServer(t)
+	l := &load{pools: map[*testenv.Server]*sql.DB{server: db}}
+	require.NoError(t, errors.Join(l.insert(t.Context(), server), l.insert(t.Context(), server)))
+	require.NoError(t, hasAll(server, l.acked())(t.Context()))
+	require.NoError(t, server.Exec(t.Context(), "DELETE FROM shop.ledger LIMIT 1"))
+	require.EqualError(t, hasAll(server, l.acked())(t.Context()), "db1 lacks 1 of 2 acknowledged writes")
 }

@@ -75,7 +75,7 @@ func TestAPowerLossLosesNoWrite(t *testing.T) {
 		d.do(d.candidate.Start)
 
 		d.waitsForTheMaster()
-		require.ErrorContains(t, hasAll(d.candidate, d.load.ledger())(t.Context()), "lacks", "the power loss must drop what was not synced")
+		require.ErrorContains(t, hasAll(d.candidate, d.load.acked())(t.Context()), "lacks", "the power loss must drop what was not synced")
 		d.refuses("restarted", "failover", d.Product, "--yes", "--reason", "it is urgent")
 		d.recovers()
 	})
@@ -146,7 +146,7 @@ func TestAGuardBringsTheRelayLogToDisk(t *testing.T) {
 	d := begin(t, withDisks(t, true))
 	d.sql(d.candidate, "FLUSH LOCAL RELAY LOGS") // the guard has to go on to the next file
 	d.onlyInTheRelayLog()
-	acknowledged := d.load.ledger()
+	acknowledged := d.load.acked()
 	d.writesFlowFor(time.Second)
 	d.bothLoseTheirPower()
 

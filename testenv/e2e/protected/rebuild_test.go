@@ -39,7 +39,7 @@ func TestTheOnlyReplicaIsClonedWhileCommitsWaitForIt(t *testing.T) {
 func TestAPreparedXATransactionDoesNotBlockARebuild(t *testing.T) {
 	d := shared(t)
 	clone := d.value(d.master, lastClone)
-	resume := d.load.hold() // else the XA PREPARE queues behind another commit
+	resume := d.load.Hold() // else the XA PREPARE queues behind another commit
 	defer resume()
 	d.isolate(d.master)
 	var client sync.WaitGroup

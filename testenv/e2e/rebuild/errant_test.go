@@ -23,6 +23,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -71,10 +72,10 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 		t.Logf("%d of %d orphans among %d errant transactions\n%s", found, len(orphans), m.Set.Count(), text)
 		assert.NotZero(t, found, "the writes that waited are there to read")
 		for _, web := range s.Webs { // whatever else is there, nobody was told that it is committed
-			ledger, err := stage.ReadLedger(web.Ledger)
+			writes, err := ledger.ReadFile(web.Ledger)
 			require.NoError(t, err)
-			for _, w := range ledger {
-				if w.Outcome == stage.Acked {
+			for _, w := range writes {
+				if w.Outcome == ledger.Acked {
 					assert.NotContains(t, text, "'"+w.ID+"'")
 				}
 			}

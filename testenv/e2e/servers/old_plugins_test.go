@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
@@ -81,7 +81,7 @@ func adoptAndFailOver(t *testing.T, oldPlugins map[string]bool) {
 	protected := func(p api.Product) bool { return p.Protected && p.Open == nil }
 	require.NoError(t, s.Await(ctx, "protection", protected))
 	before.awaitMore(t)
-	assert.Zero(t, before.failed.Load(), "no write failed during the adoption")
+	assert.Empty(t, before.Writes().Errors(), "no write failed during the adoption")
 	var unprotected int
 	require.NoError(t, master.DB().QueryRowContext(ctx,
 		"SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Rpl_semi_sync_master_no_tx'").Scan(&unprotected))
@@ -92,7 +92,7 @@ func adoptAndFailOver(t *testing.T, oldPlugins map[string]bool) {
 	after := startWriter(t, s, candidate)
 	after.awaitMore(t)
 	require.NoError(t, s.Await(ctx, "protection", protected))
-	j, err := stage.Judge(ctx, candidate, before.stop(), after.stop())
+	j, err := ledger.JudgeServer(ctx, candidate, before.stop(), after.stop())
 	require.NoError(t, err)
 	assert.Empty(t, j.Lost, "acknowledged writes that are not there")
 	t.Logf("%d writes acknowledged", j.Acked)
@@ -111,9 +111,9 @@ func adoptAndFailOver(t *testing.T, oldPlugins map[string]bool) {
 
 // writer is an application that writes to one server, and follows no published configuration.
 type writer struct {
-	acked, failed atomic.Int64
-	// stop ends the writes, and returns those that were acknowledged.
-	stop func() stage.Ledger
+	ledger.Writer
+	// stop ends the writes, and returns them.
+	stop func() ledger.Writes
 }
 
 func startWriter(t *testing.T, s *stage.Stage, to *testenv.Server) *writer {
@@ -121,33 +121,23 @@ func startWriter(t *testing.T, s *stage.Stage, to *testenv.Server) *writer {
 	db, err := s.Chain.Open("app", to.Name, testenv.Accounts.App, testenv.Database)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
-	var ledger stage.Ledger
 	var running sync.WaitGroup
-	w := &writer{stop: func() stage.Ledger {
+	w := &writer{}
+	w.stop = func() ledger.Writes {
 		cancel()
 		running.Wait()
-		return ledger
-	}}
+		return w.Writes()
+	}
 	t.Cleanup(func() { w.stop() })
 	running.Go(func() {
 		defer db.Close()
-		pace := time.Tick(time.Second / e2e.LowRate)
-		for i := 0; ctx.Err() == nil; i++ {
-			<-pace
-			id := fmt.Sprintf("%s-%d", to.Name, i)
-			if _, err := db.ExecContext(ctx, "INSERT INTO ledger (id, web, epoch) VALUES (?, 'app', 0)", id); err != nil {
-				w.failed.Add(1)
-				continue
-			}
-			ledger = append(ledger, stage.Write{ID: id, Outcome: stage.Acked})
-			w.acked.Add(1)
-		}
+		w.Run(ctx, db, time.Second/e2e.LowRate, ledger.Write{Client: "app", Server: to.Name})
 	})
 	return w
 }
 
 func (w *writer) awaitMore(t *testing.T) {
 	t.Helper()
-	want := w.acked.Load() + 20
-	require.Eventually(t, func() bool { return w.acked.Load() >= want }, e2e.Timeout, 20*time.Millisecond, "acknowledged writes")
+	want := len(w.Writes().Acked()) + 20
+	require.Eventually(t, func() bool { return len(w.Writes().Acked()) >= want }, e2e.Timeout, 20*time.Millisecond, "acknowledged writes")
 }

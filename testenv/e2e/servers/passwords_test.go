@@ -20,6 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -89,9 +90,9 @@ func TestPasswordsAreRotatedUnderWrites(t *testing.T) {
 		e2e.AwaitBinlogShipped(t, s, time.Now())
 		code, out, errs := e2e.Command(t, s, "backup", "now", "shop")
 		assert.Equal(t, e2e.ExitDone, code, out+errs)
-		ledger := e2e.Ledgers(t, s)[0]
-		assert.Equal(t, len(ledger), ledger.Acked())
-		t.Logf("%d writes, the longest pause was %s", len(ledger), ledger.Outage(began))
+		writes := e2e.Ledgers(t, s)[0]
+		assert.Len(t, writes.Acked(), len(writes))
+		t.Logf("%d writes, the longest pause was %s", len(writes), writes.Outage(began))
 		for _, e := range e2e.Must(s.Client.History(ctx, "shop", 200)) {
 			assert.Contains(t, []journal.Result{"", journal.ResultDone}, e.Result, "%+v", e)
 		}
@@ -155,7 +156,7 @@ func TestPasswordsAreRotatedUnderWrites(t *testing.T) {
 		e2e.AwaitHealthy(t, s)
 		e2e.AwaitBinlogShipped(t, s, time.Now())
 		ledgers := e2e.Ledgers(t, s)
-		assert.Empty(t, e2e.Must(stage.Judge(ctx, e2e.ServerIn(t, s, topology.Master), ledgers...)).Lost)
+		assert.Empty(t, e2e.Must(ledger.JudgeServer(ctx, e2e.ServerIn(t, s, topology.Master), ledgers...)).Lost)
 
 		_, said, _ := e2e.Command(t, s, "history", "-o", "json")
 		for _, w := range s.Watchers {

@@ -284,8 +284,8 @@ func (u *majorUpgrade) restore() {
 	db, stop := e2e.BootRestored(u.t, u.newer.Mysqld, dir)
 	defer stop()
 	acked, rows := 0, 0
-	for _, ledger := range ledgers {
-		acked += ledger.Acked()
+	for _, writes := range ledgers {
+		acked += len(writes.Acked())
 	}
 	require.NoError(u.t, db.QueryRowContext(u.t.Context(), "SELECT COUNT(*) FROM shop.ledger").Scan(&rows))
 	assert.GreaterOrEqual(u.t, rows, acked)

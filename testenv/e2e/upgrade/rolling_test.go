@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -76,20 +77,20 @@ func TestARollingRestartStopsAtAProblemAndIsResumed(t *testing.T) {
 	t.Log(out)
 
 	ledgers := e2e.Ledgers(t, s)
-	judged := e2e.Must(stage.Judge(ctx, candidate, ledgers...))
+	judged := e2e.Must(ledger.JudgeServer(ctx, candidate, ledgers...))
 	assert.Empty(t, judged.Lost)
 	assert.Empty(t, judged.Phantom)
-	for _, ledger := range ledgers {
-		t.Logf("%d writes acknowledged, the longest gap is %s", ledger.Acked(), ledger.Outage(began))
-		assert.Less(t, stopped(t, ledger, began), time.Second)
+	for _, writes := range ledgers {
+		t.Logf("%d writes acknowledged, the longest gap is %s", len(writes.Acked()), writes.Outage(began))
+		assert.Less(t, stopped(t, writes, began), time.Second)
 	}
 }
 
 // stopped adds up the gaps between acknowledged writes that are much longer than the pause between two writes.
-func stopped(t *testing.T, ledger stage.Ledger, since time.Time) (sum time.Duration) {
+func stopped(t *testing.T, writes ledger.Writes, since time.Time) (sum time.Duration) {
 	last := since
-	for _, w := range ledger {
-		if at := time.UnixMicro(w.Micros); w.Outcome == stage.Acked && at.After(last) {
+	for _, w := range writes {
+		if at := w.Known; w.Outcome == ledger.Acked && at.After(last) {
 			if gap := at.Sub(last); gap > 200*time.Millisecond {
 				t.Logf("no write for %s until %s", gap, at.UTC().Format("15:04:05.000"))
 				sum += gap

@@ -1,4 +1,4 @@
-package stage
+package ledger
 
 import (
 	"os"
@@ -24,10 +24,10 @@ func TestTailReadsEachLineOnceAndLeavesAHalfWrittenOne(t *testing.T) {
 		require.NoError(t, err)
 	}
 	read := func() []string {
-		ledger, err := tail.Read()
+		writes, err := tail.Read()
 		require.NoError(t, err)
 		ids := []string{}
-		for _, w := range ledger {
+		for _, w := range writes {
 			ids = append(ids, w.ID)
 		}
 		return ids

@@ -1,0 +1,3 @@
+package ledger
+
+var Digests = digests
