@@ -10,11 +10,6 @@ BIN     := bin/failoverd
 SEEDS   ?= 10000
 FIRST   ?= 1
 MODE    ?= safety
-RUNS    ?= 10
-ROWS    ?= 2000000
-GB      ?= 0.5,5
-FOLLOWERS ?= 50
-KILLS   ?= 5
 SEED    ?= 1
 ONLY    ?=
 
@@ -97,35 +92,8 @@ soak: build ## random faults and operations on real servers; FOR=10m, SEED=1,2, 
 
 ##@ Benchmarks (leave the machine alone meanwhile)
 
-bench figures: build ## measure each kind of promotion RUNS=n times and print the figures
-	@$(GO) run ./testenv/stage/figures -runs $(RUNS)
-
-bench-load: RUNS = 5
-bench-load: build ## sysbench beside plain replication and Group Replication (hours; needs sysbench); ONLY=versus RUNS=10
-	@$(GO) run ./testenv/benchload -runs $(RUNS) -only '$(value ONLY)'
-
-bench-followers: build ## how soon FOLLOWERS=n web servers have the new master when KILLS=n masters are killed
-	@$(GO) run ./testenv/stage/audience -followers $(FOLLOWERS) -kills $(KILLS)
-
-bench-scale: CHAINS = 1,10,100
-bench-scale: SLOWER = 1
-bench-scale: BUSY = false
-bench-scale: build ## what CHAINS=n,m chains cost the watchers; SLOWER=k slows their clocks, BUSY=true loads a core
-	@$(GO) run ./testenv/benchscale -chains $(CHAINS) -slower $(SLOWER) -busy=$(BUSY)
-
-bench-snapshot: build ## backups and restores at GB=0.5,5; ONLY=growth, memory or tools (ROWS=n); VERSUS=program RUNS=n compares
-	@$(GO) run ./testenv/benchsnapshot -failoverd $(BIN) -gb $(GB) -rows $(ROWS) $(if $(ONLY),-only $(ONLY)) \
-		$(if $(VERSUS),-only versus -other '$(VERSUS)' -runs $(RUNS))
-
-bench-sinks: ## how soon HAProxy and Route 53 have moved writers, with 200 products
-	$(GO) test -p 1 -run '^$$' -bench Fleet -benchtime 10x ./internal/follow/haproxy ./internal/follow/route53
-
-bench-proxy: build ## the proxy of failoverd follow beside HAProxy, and 50 proxies in one follower beside one
-	@$(GO) run ./testenv/benchproxy
-
-bench-clients: SWITCHOVERS = 20
-bench-clients: build ## what SWITCHOVERS=n and KILLS=n cost the proxy's clients in five languages (needs node, npm and a JDK)
-	@$(GO) run ./testenv/benchclients -binary $(BIN) -switchovers $(SWITCHOVERS) -kills $(KILLS)
+bench: build ## measure WHAT=name with its flags in ARGS='...'; without WHAT it lists the benchmarks
+	@$(GO) run ./testenv/bench $(WHAT) $(value ARGS)
 
 ##@ Releases and upkeep
 

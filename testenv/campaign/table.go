@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/failoverd/failoverd/testenv/bench/harness"
 )
 
 // Table shows records grouped by fault, as Markdown.
@@ -57,17 +59,16 @@ func (g *group) add(r Record) {
 }
 
 func (g *group) row(name string) string {
-	slices.Sort(g.outages)
 	return fmt.Sprintf("| %s | %d | %d | %d of %d | %s | %s | %d | %d | %d | %d | %d | %d |\n", name, g.runs, g.promotions, g.expected, g.runs,
 		percentile(g.outages, 50), percentile(g.outages, 99), g.acked, g.lost, g.phantom, g.dual, g.regressions, g.broken)
 }
 
-// percentile is the smallest number that at least p of a hundred do not exceed, in milliseconds.
-func percentile(sorted []int64, p int) string {
-	if len(sorted) == 0 {
+// percentile is a cell of the table.
+func percentile(ms []int64, p int) string {
+	if len(ms) == 0 {
 		return "–"
 	}
-	return fmt.Sprintf("%d ms", sorted[max(0, (len(sorted)*p+99)/100-1)])
+	return fmt.Sprintf("%d ms", harness.Percentile(ms, p))
 }
 
 func (r Record) asExpected() bool {

@@ -32,16 +32,7 @@ const followerTemplate = `{{with product %q}}{"host": {{json .Writer.Host}}, "po
 
 // StartFollower starts a follower as the viewer of that name.
 func (s *Stage) StartFollower(ctx context.Context, name string) (*Follower, error) {
-	return s.startFollower(ctx, name, s.Watchers)
-}
-
-// StartStoreFollower starts one that listens to no watcher.
-func (s *Stage) StartStoreFollower(ctx context.Context, name string) (*Follower, error) {
-	return s.startFollower(ctx, name, nil)
-}
-
-func (s *Stage) startFollower(ctx context.Context, name string, watchers []*Watcher) (*Follower, error) {
-	config, err := s.followConfig(name, fmt.Sprintf(followerTemplate, s.Product), "true", watchers)
+	config, err := s.followConfig(name, fmt.Sprintf(followerTemplate, s.Product), "true")
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +56,7 @@ func (f *Follower) Read() (Target, error) {
 }
 
 // followConfig writes what a follower needs into a directory of the name, and returns its config file.
-func (s *Stage) followConfig(name, template, reload string, watchers []*Watcher) (string, error) {
+func (s *Stage) followConfig(name, template, reload string) (string, error) {
 	// Followers read the store with the SDK's own credential chain.
 	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": s.S3.AccessKey, "AWS_SECRET_ACCESS_KEY": s.S3.SecretKey} {
 		if err := os.Setenv(name, value); err != nil {
@@ -77,7 +68,7 @@ func (s *Stage) followConfig(name, template, reload string, watchers []*Watcher)
 		return "", err
 	}
 	var endpoints []string
-	for _, w := range watchers {
+	for _, w := range s.Watchers {
 		endpoints = append(endpoints, fmt.Sprintf("%q", w.API))
 	}
 	follow := fmt.Sprintf(`store: %q

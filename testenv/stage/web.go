@@ -69,7 +69,7 @@ const WebPasswordEnv = "FAILOVERD_DEMO_PASSWORD"
 func (s *Stage) startWeb(name string) error {
 	dir := s.path(name)
 	config, err := s.followConfig(name, fmt.Sprintf(webTemplate, s.Product),
-		fmt.Sprintf("read -r pid < %s && kill -HUP \"$pid\"", filepath.Join(dir, "web.pid")), s.Watchers)
+		fmt.Sprintf("read -r pid < %s && kill -HUP \"$pid\"", filepath.Join(dir, "web.pid")))
 	if err != nil {
 		return err
 	}

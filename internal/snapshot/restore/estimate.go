@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The speeds behind an estimate are rounded figures of "make bench-snapshot". Only their ratios decide between two ways.
+// The speeds behind an estimate are rounded figures of "make bench WHAT=snapshot". Only their ratios decide between two ways.
 const (
 	// rowBytesPerSecond and fileBytesPerSecond are of one processor. More than mostProcessors wait for the disk.
 	rowBytesPerSecond  = 15e6

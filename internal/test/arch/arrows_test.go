@@ -164,7 +164,7 @@ func TestArrowsPointDownward(t *testing.T) {
 func TestOnlyWiringNamesAdapters(t *testing.T) {
 	// deploy's tests hold the examples against the adapters
 	wiring := []string{"cmd/failoverd", "internal/app", "internal/app/dump", "internal/app/enroll", "internal/app/serve", "testenv/stage",
-		"testenv/benchsnapshot", "testenv/farm", "deploy"}
+		"testenv/bench/snapshot", "testenv/farm", "deploy"}
 	for _, s := range everyGo(t) {
 		ours, _ := s.imports()
 		for _, name := range ours {
@@ -184,14 +184,14 @@ func TestOnlyWiringNamesAdapters(t *testing.T) {
 var homes = map[string][]string{
 	"github.com/aws/": {"internal/object/s3", "internal/follow/route53", "testenv"},
 	"github.com/go-sql-driver/": {"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest",
-		"internal/mysql/checksum", "testenv", "testenv/stage", "testenv/benchsnapshot", "testenv/benchproxy", "testenv/campaign", "testenv/demo",
-		"testenv/benchclients", "testenv/ledger",
+		"internal/mysql/checksum", "testenv", "testenv/stage", "testenv/bench/snapshot", "testenv/bench/proxy", "testenv/campaign",
+		"testenv/demo", "testenv/bench/clients", "testenv/ledger",
 		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
 	"database/sql": {
 		"internal/mysql/variables", "testenv/e2e",
-		"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest", "testenv/benchsnapshot",
-		"internal/mysql/checksum", "testenv/soak", "testenv", "testenv/stage", "testenv/benchproxy", "testenv/campaign", "testenv/demo",
-		"testenv/benchclients", "testenv/ledger",
+		"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest", "testenv/bench/snapshot",
+		"internal/mysql/checksum", "testenv/soak", "testenv", "testenv/stage", "testenv/bench/proxy", "testenv/campaign",
+		"testenv/demo", "testenv/bench/clients", "testenv/ledger",
 		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
 	"github.com/go-mysql-org/": {"internal/mysql", "internal/mysql/summary", "internal/mysql/errant", "internal/rewind", "internal/mysql/dump",
 		"internal/mysql/load", "internal/mysql/changes", "internal/mysql/event", "internal/mysql/conn", "testenv/farm"},

@@ -1,0 +1,117 @@
+// Command bench measures the figures of the manual, and prints them as Markdown. Without arguments it lists its benchmarks.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/failoverd/failoverd/testenv/bench/clients"
+	"github.com/failoverd/failoverd/testenv/bench/harness"
+	"github.com/failoverd/failoverd/testenv/bench/load"
+	"github.com/failoverd/failoverd/testenv/bench/promotions"
+	"github.com/failoverd/failoverd/testenv/bench/proxy"
+	"github.com/failoverd/failoverd/testenv/bench/scale"
+	"github.com/failoverd/failoverd/testenv/bench/snapshot"
+)
+
+// command is a benchmark, or a child process that one starts.
+type command struct {
+	name string
+	// flags declares the command's own flags, and returns what runs it.
+	flags func(*flag.FlagSet) harness.Run
+	// about and needs are for the list. A child process has neither.
+	about, needs string
+	// mysql says that it starts MySQL servers.
+	mysql bool
+}
+
+var commands = []command{
+	{name: "promotions", flags: promotions.Flags, mysql: true,
+		about: "how long writes stop in each kind of promotion, and what an idle watcher costs", needs: "MySQL"},
+	{name: "load", flags: load.Flags, mysql: true,
+		about: "throughput and outages under sysbench, beside plain replication and Group Replication",
+		needs: "MySQL, sysbench, a C compiler, and hours unless -only chooses rows"},
+	{name: "scale", flags: scale.Flags,
+		about: "what many chains cost the watchers, and how long their failovers take", needs: "Linux; amd64 for -slower"},
+	{name: "snapshot", flags: snapshot.Flags, mysql: true,
+		about: "backups and restores by size, beside mysqldump and mydumper, or beside another build",
+		needs: "MySQL, and disk for several copies of -gb; zstd and mydumper for their rows"},
+	{name: "proxy", flags: proxy.Flags, mysql: true,
+		about: "the proxy of failoverd follow beside HAProxy, and 50 proxies in one follower beside one", needs: "MySQL; it fetches HAProxy"},
+	{name: "clients", flags: clients.Flags, mysql: true,
+		about: "what switchovers and killed masters cost the proxy's clients in five languages",
+		needs: "MySQL, node, npm and a JDK; it fetches PHP, Python and the drivers"},
+	{name: "sinks", flags: sinkFlags,
+		about: "how soon HAProxy and a stand-in for Route 53 have moved writers, with 200 products", needs: "nothing; it fetches HAProxy"},
+
+	{name: scale.PartCommand, flags: scale.PartFlags},
+	{name: scale.FloorCommand, flags: scale.FloorFlags},
+	{name: scale.SlowedCommand, flags: scale.Flags},
+	{name: snapshot.ChildCommand, flags: snapshot.ChildFlags},
+}
+
+func main() {
+	if len(os.Args) < 2 || slices.Contains([]string{"-h", "-help", "--help"}, os.Args[1]) {
+		list(os.Stdout)
+		return
+	}
+	i := slices.IndexFunc(commands, func(c command) bool { return c.name == os.Args[1] })
+	if i < 0 {
+		fmt.Fprintf(os.Stderr, "bench: there is no benchmark %q\n\n", os.Args[1])
+		list(os.Stderr)
+		os.Exit(2)
+	}
+	if err := commands[i].run(os.Args[2:]); err != nil {
+		fmt.Fprintf(os.Stderr, "bench %s: %v\n", os.Args[1], err)
+		os.Exit(1)
+	}
+}
+
+func list(out io.Writer) {
+	fmt.Fprint(out, "usage: make bench WHAT=NAME ARGS='FLAGS', or after make build: go run ./testenv/bench NAME [FLAGS]\n\n")
+	for _, c := range commands {
+		if c.about != "" {
+			fmt.Fprintf(out, "  %-11s %s\n  %-11s needs %s\n", c.name, c.about, "", c.needs)
+		}
+	}
+	fmt.Fprint(out, "\nThe flag -h lists a benchmark's flags. MySQL is fetched if none is installed. Leave the machine alone meanwhile.\n")
+}
+
+func (c command) run(args []string) error {
+	flags := flag.NewFlagSet("bench "+c.name, flag.ExitOnError)
+	given := flags.String("binary", "bin/failoverd", "the `program` that is measured")
+	run := c.flags(flags)
+	_ = flags.Parse(args) // it exits on an error
+	if flags.NArg() > 0 {
+		return fmt.Errorf("%q is not a flag; -h lists them", flags.Arg(0))
+	}
+	binary, err := filepath.Abs(*given)
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if c.about != "" {
+		fmt.Printf("Measured with everything on one machine: %s.\n\n", harness.Machine(ctx, c.mysql))
+	}
+	return run(ctx, binary)
+}
+
+// sinkFlags runs Go benchmarks: they need the stand-ins of those packages' tests.
+func sinkFlags(f *flag.FlagSet) harness.Run {
+	runs := f.Int("runs", 10, "how often each is measured")
+	return func(ctx context.Context, _ string) error {
+		test := exec.CommandContext(ctx, "go", "test", "-p", "1", "-run", "^$", "-bench", "Fleet", "-benchtime", fmt.Sprint(*runs, "x"),
+			"./internal/follow/haproxy", "./internal/follow/route53")
+		test.Stdout, test.Stderr = os.Stdout, os.Stderr
+		return test.Run()
+	}
+}
