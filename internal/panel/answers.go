@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -59,16 +58,10 @@ func answersOfPlan(s api.Summary) *answers {
 }
 
 func minutesAgo(at, now time.Time) string {
-	switch age := now.Sub(at); {
-	case at.IsZero() || now.IsZero():
+	if at.IsZero() || now.IsZero() {
 		return ""
-	case age < time.Minute:
-		return "Less than a minute ago"
-	case age < 2*time.Minute:
-		return "1 min ago"
-	default:
-		return console.Age(age.Milliseconds()) + " ago"
 	}
+	return capital(minutes(max(now.Sub(at).Milliseconds(), 0))) + " ago"
 }
 
 func classOf(c topology.Claim, hoped topology.Answer) string {

@@ -31,3 +31,8 @@ func TestAnAdminSetsTheBrake(t *testing.T) {
 	assert.Contains(t, words(w.page(to)), "by ada: the network is rebuilt. Until 2026-11-22 22:51:00 UTC.")
 	assert.Contains(t, words(w.page("/")), "The brake holds")
 }
+
+func TestBrakeLimitMakesSenseForAnyNumberOfProducts(t *testing.T) {
+	assert.Contains(t, words(newWorld(t, "shop").page("/brake")), "Limit With 1 product, mode watch holds nothing")
+	assert.Contains(t, words(newWorld(t, "blog", "shop", "wiki").page("/brake")), "Limit Once 2 of the 3 products have failed over")
+}

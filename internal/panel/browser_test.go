@@ -66,9 +66,9 @@ func accessible(t *testing.T, b *browser.Browser, name string) {
 	b.Do(chromedp.Evaluate(axe(t), nil))
 	for i, l := range looks {
 		b.As(l)
-		rules := `{}`
-		if i > 0 { // what else there is depends on neither colours nor sizes
-			rules = `{runOnly: ['color-contrast', 'target-size', 'scrollable-region-focusable']}`
+		rules := `{resultTypes: ['violations']}` // else it finds a selector for each element that passes
+		if i > 0 {                               // what else there is depends on neither colours nor sizes
+			rules = `{resultTypes: ['violations'], runOnly: ['color-contrast', 'target-size', 'scrollable-region-focusable']}`
 		}
 		var wide int64
 		var found []string
@@ -83,6 +83,7 @@ func accessible(t *testing.T, b *browser.Browser, name string) {
 }
 
 func TestEveryPageInABrowser(t *testing.T) {
+	t.Parallel()
 	b, url, _ := browse(t, sampleWorld(t))
 	b.As(looks[0])
 	b.Click("button")
@@ -90,6 +91,7 @@ func TestEveryPageInABrowser(t *testing.T) {
 	for name, path := range samplePages {
 		b.Do(chromedp.Navigate(url + path))
 		b.Holds("!document.querySelector('#why > p > a')") // what a page loads by itself is there
+		b.Do(chromedp.Evaluate(`document.querySelector('details.explanation')?.toggleAttribute('open')`, nil))
 		accessible(t, b, name)
 	}
 	assert.Empty(t, slices.DeleteFunc(b.Complaints(), func(said string) bool { return strings.Contains(said, "404") }),
@@ -97,6 +99,7 @@ func TestEveryPageInABrowser(t *testing.T) {
 }
 
 func TestAnOpenPageGoesOnByItself(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, "blog", "shop", "wiki")
 	b, _, sessions := browse(t, w)
 	b.Click("button")
@@ -121,6 +124,7 @@ func TestAnOpenPageGoesOnByItself(t *testing.T) {
 }
 
 func TestASwitchoverByKeyboardAlone(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, "shop")
 	b, _, _ := browse(t, w)
 	b.Holds("document.activeElement.tagName === 'BUTTON'") // the only one of the login page
@@ -149,6 +153,9 @@ func TestASwitchoverByKeyboardAlone(t *testing.T) {
 	b.Sees("stopped for about 40 ms")
 	b.Sees("Post-mortem as Markdown") // the plan has ended, and its page is not loaded again
 	b.Click(`a[href="/products/shop"]`)
+	b.Sees("Why: the rules")
+	b.TabTo("Why: the rules that apply, and what each watcher sees")
+	b.Press(kb.Enter)
 	b.Sees("Rules that apply, the first one counts master-moved")
 	w.backend.See("shop", apitest.LostViews("shop", "db2")...)
 	b.Sees("Rules that apply, the first one counts master-disputed")

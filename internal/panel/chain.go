@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
@@ -29,15 +30,33 @@ type node struct {
 	Master                bool
 }
 
-// link leads from a source to its replica.
-type link struct{ Path, State string }
+// link is an arrow from a source to its replica. Path is its line, and Tip its point.
+type link struct{ Path, Tip, State string }
+
+// legendItem explains one symbol. Shape is link, box, promotion or area, and Class the class that the symbol has in its picture.
+type legendItem struct{ Shape, Class, Text string }
+
+var chainLegend = []legendItem{
+	{"link", "follows", "replication"}, {"link", "acks", "semi-sync replication"}, {"link", "broken", "not connected"},
+	{"box", "away", "has a fault, or is out of rotation"}, {"box", "down", "does not answer"},
+}
+
+// Legend explains the arrows and the boxes that the drawing has.
+func (d drawing) Legend() []legendItem {
+	return slices.DeleteFunc(slices.Clone(chainLegend), func(item legendItem) bool {
+		return !slices.ContainsFunc(d.Links, func(l link) bool { return l.State == item.Class }) &&
+			!slices.ContainsFunc(d.Nodes, func(n node) bool { return n.State == item.Class })
+	})
+}
 
 // Sizes of the picture, in its own units. The texts in it are 12 and 10 units high.
 const (
 	nodeWidth, nodeHeight = 108, 50
-	gapX, gapY            = 18, 10
+	gapX, gapY            = 22, 10
+	bend, arrowLength     = 8, 7
+	branchBelow           = 10 // the arrows to further replicas do not cover the first one
 	nameRunes             = 13
-	detailRunes           = 17
+	detailRunes           = 18
 )
 
 var seatOrder = []topology.Seat{topology.Master, topology.Candidate, topology.Slave, topology.Dump}
@@ -56,23 +75,23 @@ func draw(product string, servers []api.Server, zones []string) drawing {
 		d.Width, d.Height = max(d.Width, x+nodeWidth+1), max(d.Height, y+nodeHeight+1)
 		d.Nodes = append(d.Nodes, node{X: x, Y: y, Address: serverURL(product, s.Name),
 			Name: console.Cut(s.Name, nameRunes), Detail: detailOf(s),
-			Zone: zoneClass(s.Zone, zones), ZoneName: console.Cut(s.Zone, detailRunes), State: state.Class, Master: s.Seat == topology.Master})
+			Zone: zoneClass(s.Zone, zones), ZoneName: labelled("", "zone", s.Zone), State: state.Class, Master: s.Seat == topology.Master})
 		words = append(words, fmt.Sprintf("%s %s: %s", s.Seat, s.Name, state.Word))
 		first := true
 		for _, replica := range inOrder(servers) {
 			if placed[replica.Name] || replica.Source != s.Name {
 				continue
 			}
+			fromY := y + nodeHeight/2
 			if !first {
 				row++
+				fromY += branchBelow
 			}
 			first = false
 			toY := row*(nodeHeight+gapY) + 1 + nodeHeight/2
-			path := fmt.Sprintf("M%d %dh%d", x+nodeWidth, y+nodeHeight/2, gapX)
-			if toY != y+nodeHeight/2 {
-				path = fmt.Sprintf("M%d %dh%dV%dh%d", x+nodeWidth, y+nodeHeight/2, gapX/2, toY, gapX/2)
-			}
-			d.Links = append(d.Links, link{Path: path, State: linkState(replica)})
+			d.Links = append(d.Links, link{State: linkState(replica),
+				Path: fmt.Sprintf("M%d %dh%dV%dh%d", x+nodeWidth, fromY, bend, toY, gapX-bend-arrowLength),
+				Tip:  fmt.Sprintf("M%d %dl-%d -4v8z", x+nodeWidth+gapX, toY, arrowLength)})
 			place(replica, column+1)
 		}
 	}
@@ -96,7 +115,15 @@ func detailOf(s api.Server) string {
 	if s.Behind == nil || s.Behind.Ms < 1000 {
 		return string(s.Seat)
 	}
-	return string(s.Seat) + " · " + api.Seconds(s.Behind.Ms)
+	return labelled(string(s.Seat)+" · ", "lag", api.Seconds(s.Behind.Ms))
+}
+
+// labelled is a line of a box. A long value has no room for its label: the end of a zone's name tells it from the others.
+func labelled(before, label, value string) string {
+	if line := before + label + " " + value; value != "" && utf8.RuneCountInString(line) <= detailRunes {
+		return line
+	}
+	return console.Cut(before+value, detailRunes)
 }
 
 func inOrder(servers []api.Server) []api.Server {

@@ -2,6 +2,7 @@ package panel
 
 import (
 	"encoding/hex"
+	"fmt"
 	"regexp"
 	"testing"
 
@@ -48,5 +49,23 @@ func TestNoZoneHasTheColourOfAState(t *testing.T) {
 		rgb, err := hex.DecodeString(string(colour[1]))
 		require.NoError(t, err)
 		assert.Greater(t, rgb[2], max(rgb[0], rgb[1]), "%s: red, amber and green have little blue", colour[0])
+	}
+}
+
+func TestArrowsPointAtReplicasAndTheLegendHasWhatIsDrawn(t *testing.T) {
+	acker, dead := server("c", topology.Candidate, "b", "m"), server("d", topology.Dump, "c", "m")
+	acker.Acker, dead.Up = true, false
+	d := draw("shop", []api.Server{server("m", topology.Master, "a", ""), acker, dead}, nil)
+	for i, replica := range d.Nodes[1:] {
+		assert.Equal(t, fmt.Sprintf("M%d %dl-7 -4v8z", replica.X, replica.Y+nodeHeight/2), d.Links[i].Tip)
+	}
+	assert.Equal(t, []legendItem{{"link", "acks", "semi-sync replication"}, {"link", "broken", "not connected"},
+		{"box", "down", "does not answer"}}, d.Legend())
+}
+
+func TestZoneIsLabelledUnlessThatCutsItsName(t *testing.T) {
+	for zone, want := range map[string]string{"": "", "a": "zone a", "eu-central-1a": "zone eu-central-1a",
+		"ap-southeast-2b": "ap-southeast-2b"} {
+		assert.Equal(t, want, labelled("", "zone", zone))
 	}
 }

@@ -22,12 +22,18 @@ type copiesCard struct {
 	Protected                     bool
 	// Target is the age that a snapshot reaches at most when all is well, in milliseconds.
 	Target int64
-	Weeks  [][]day
+	Weeks  []week
 	// Commands restore the product.
 	Commands []restoreCommand
 }
 
 type restoreCommand struct{ What, Line string }
+
+// week is one row of the calendar. Month is that of its Monday, and empty when the row above has the same.
+type week struct {
+	Month string
+	Days  []day
+}
 
 // day is one day of the calendar.
 type day struct {
@@ -131,21 +137,24 @@ func running(r *wire.Running) *wire.Running {
 }
 
 // weeks is a calendar that ends with this week, Monday first.
-func weeks(days []wire.Day, now time.Time) [][]day {
+func weeks(days []wire.Day, now time.Time) []week {
 	known := map[string]wire.Day{}
 	for _, d := range days {
 		known[d.Date] = d
 	}
 	monday := now.AddDate(0, 0, -(int(now.Weekday())+6)%7)
-	out := make([][]day, 0, calendarWeeks)
-	for week := calendarWeeks - 1; week >= 0; week-- {
-		row := make([]day, 0, 7)
+	out := make([]week, 0, calendarWeeks)
+	for back := calendarWeeks - 1; back >= 0; back-- {
+		var row week
 		for i := range 7 {
-			at := monday.AddDate(0, 0, i-7*week)
+			at := monday.AddDate(0, 0, i-7*back)
 			if at.After(now) {
 				break
 			}
-			row = append(row, dayOf(at, known[at.Format(time.DateOnly)]))
+			if i == 0 && (len(out) == 0 || at.Day() <= 7) {
+				row.Month = at.Format("Jan")
+			}
+			row.Days = append(row.Days, dayOf(at, known[at.Format(time.DateOnly)]))
 		}
 		out = append(out, row)
 	}

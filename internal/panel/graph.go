@@ -3,30 +3,48 @@ package panel
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// graphsView is the last hour of a server or a product.
+// graphsView is the last hour of a server or a product, or as much of it as is known.
 type graphsView struct {
 	Graphs []graph
+	// Minutes is the time that they cover, in steps of the length step.
+	Minutes    int
+	step       time.Duration
+	Promotions []promotionMark
 	// Problem says why they are missing or old, and is empty when they are current.
 	Problem string
+}
+
+// promotionMark is a line through the step in which the master changed.
+type promotionMark struct {
+	Step       int
+	Kind, Text string
 }
 
 // graph is one series as a picture, which is one unit wide for each step and graphHeight high.
 type graph struct {
 	Title string
-	// Now, Highest and Top are the present value, the highest one and the top of the scale. HighestAgo is empty for a flat graph.
+	// Now, Highest and Top are the present value, the highest one and the top of the scale. Highest is empty where Now says it.
 	Now, Highest, HighestAgo, Top string
 	Width                         int
 	// Line, Area and Gaps are SVG paths. Gaps covers the steps without a value.
 	Line, Area, Gaps string
 }
 
-const graphHeight = 60
+const (
+	graphHeight = 60
+	// leastMinutes keeps the first few steps from filling a graph.
+	leastMinutes = 2
+)
 
 // unit is how a graph writes its values, and the lowest top of its scale, which keeps noise small.
 type unit struct {
@@ -46,9 +64,10 @@ var (
 
 // productGraphs is the part of a product's page that shows its last hour.
 func productGraphs(v *visit, p product) part {
-	r := v.trendsOf(p.Name)
+	r, promotions := v.trendsOf(p.Name), v.promotionsOf(p)
 	return part{id: "graphs", template: "graphs", audience: p.Name, view: func() any {
-		return graphsOf(r.Value, "Highest lag of the replicas that answer", "Commits at the master", whyNotCurrent(r, "graphs"))
+		return graphsOf(r.Value, "Highest lag of the replicas that answer", "Commits at the master", whyNotCurrent(r, "graphs")).
+			marked(promotions, v.now.at)
 	}}
 }
 
@@ -58,14 +77,66 @@ func graphsOf(t api.Trends, lagTitle, commitsTitle, problem string) graphsView {
 	if problem != "" {
 		t.LagSeconds.Current, t.CommitsPerSecond.Current = nil, nil
 	}
-	if len(t.LagSeconds.Peaks) > 0 {
-		out.Graphs = []graph{graphOf(lagTitle, t.LagSeconds, inSeconds), graphOf(commitsTitle, t.CommitsPerSecond, perSecond)}
+	if len(t.LagSeconds.Peaks) == 0 {
+		return out
+	}
+	out.step = time.Duration(t.LagSeconds.StepMs) * time.Millisecond
+	known := time.Duration(max(knownSteps(t.LagSeconds), knownSteps(t.CommitsPerSecond))) * out.step
+	out.Minutes = max(int(math.Ceil(known.Minutes())), leastMinutes)
+	steps := int(time.Duration(out.Minutes) * time.Minute / max(out.step, time.Second))
+	out.Graphs = []graph{graphOf(lagTitle, lastSteps(t.LagSeconds, steps), inSeconds),
+		graphOf(commitsTitle, lastSteps(t.CommitsPerSecond, steps), perSecond)}
+	return out
+}
+
+// knownSteps counts the steps from the first one that has a value.
+func knownSteps(s api.Series) int {
+	first := slices.IndexFunc(s.Peaks, func(peak *float64) bool { return peak != nil })
+	if first < 0 {
+		return 0
+	}
+	return len(s.Peaks) - first
+}
+
+// lastSteps returns the end of a series. A step that has just begun has no peak yet, and gets the present value.
+func lastSteps(s api.Series, n int) api.Series {
+	s.Peaks = slices.Clone(s.Peaks[max(len(s.Peaks)-n, 0):])
+	if last := len(s.Peaks) - 1; last >= 0 && s.Peaks[last] == nil {
+		s.Peaks[last] = s.Current
+	}
+	return s
+}
+
+// marked adds the promotions that fall into the time of the graphs.
+func (g graphsView) marked(promotions []topology.Promotion, now time.Time) graphsView {
+	if len(g.Graphs) == 0 || g.step <= 0 {
+		return g
+	}
+	for _, p := range promotions {
+		ago := max(now.Sub(p.At), 0) // the clocks of two machines differ
+		if step := g.Graphs[0].Width - 1 - int(ago/g.step); step >= 0 {
+			text := fmt.Sprintf("%s %s → %s, %s", p.Kind, p.From, p.To, topology.Clock(p.At))
+			g.Promotions = append(g.Promotions, promotionMark{step, p.Kind, text})
+		}
+	}
+	return g
+}
+
+// Legend explains the marks and the gaps that the graphs have.
+func (g graphsView) Legend() (out []legendItem) {
+	for _, kind := range []promote.Kind{promote.Failover, promote.Switchover} {
+		if slices.ContainsFunc(g.Promotions, func(m promotionMark) bool { return m.Kind == string(kind) }) {
+			out = append(out, legendItem{"promotion", string(kind), string(kind)})
+		}
+	}
+	if slices.ContainsFunc(g.Graphs, func(one graph) bool { return one.Gaps != "" }) {
+		out = append(out, legendItem{"area", "gaps", "unknown"})
 	}
 	return out
 }
 
 func graphOf(title string, s api.Series, u unit) graph {
-	g := graph{Title: title, Now: "unknown", Highest: "unknown", Width: len(s.Peaks)}
+	g := graph{Title: title, Now: "unknown", Width: len(s.Peaks)}
 	if s.Current != nil {
 		g.Now = u.write(*s.Current)
 	}
@@ -76,7 +147,10 @@ func graphOf(title string, s api.Series, u unit) graph {
 			g.HighestAgo = stepsAgo(int64(len(s.Peaks)-1-i) * s.StepMs)
 		}
 	}
-	if g.Highest == u.write(0) {
+	switch g.Highest {
+	case g.Now:
+		g.Highest, g.HighestAgo = "", ""
+	case u.write(0):
 		g.HighestAgo = ""
 	}
 	top := roundUp(max(highest, u.leastTop))

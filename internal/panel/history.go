@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
 )
 
 // historyPage is what happened, and what was skipped, newest first.
@@ -23,6 +24,8 @@ type historyPage struct {
 type historyRow struct {
 	At            time.Time
 	Product, What string
+	// Promotion is failover or switchover, and empty for every other entry.
+	Promotion promote.Kind
 	// Class and Result say how it ended, both empty for what has no end.
 	Class, Result string
 	By, Why       string
@@ -48,8 +51,9 @@ func historyView(v *visit) (any, error) {
 		if !v.person.Sees(e.Product) {
 			continue
 		}
-		page.Products, page.Whats, page.Actors = with(page.Products, e.Product), with(page.Whats, e.What), with(page.Actors, e.Actor)
-		if (page.Product != "" && e.Product != page.Product) || (page.What != "" && e.What != page.What) ||
+		kind := promote.Purpose("").Name(promote.Kind(e.What)) // as the rows call it
+		page.Products, page.Whats, page.Actors = with(page.Products, e.Product), with(page.Whats, kind), with(page.Actors, e.Actor)
+		if (page.Product != "" && e.Product != page.Product) || (page.What != "" && kind != page.What && e.What != page.What) ||
 			(page.Actor != "" && e.Actor != page.Actor) {
 			continue
 		}
@@ -74,6 +78,9 @@ func with(choices []string, one string) []string {
 func rowOf(e journal.Entry) historyRow {
 	row := historyRow{At: e.At, Product: e.Product, What: e.Title(), By: byOf(e), Why: e.Why, Ms: e.Ms, Plan: e.Plan}
 	row.Class, row.Result = resultOf(e)
+	if kind := promote.Kind(e.What); kind.Promotes() {
+		row.Promotion = kind
+	}
 	return row
 }
 

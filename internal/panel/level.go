@@ -68,23 +68,16 @@ func (p product) rank() int {
 	return 10*group + 9 - urgency
 }
 
-// First is the first sentence of what happened, and Rest the others.
+// First is the first sentence of what happened.
 func (j judgement) First() string {
 	first, _, _ := strings.Cut(j.What, ". ")
 	return first
 }
 
-// Rest often says what else may be done.
-func (j judgement) Rest() string {
-	_, rest, _ := strings.Cut(j.What, ". ")
-	return rest
-}
-
 // judge puts a product's level and its cause into words.
 func judge(p api.Product) judgement {
 	v := p.Verdict
-	j := judgement{Level: level{p.Level()}, Title: cmp.Or(v.Row().Title, strings.ReplaceAll(string(v.Rule), "-", " ")), What: v.Why,
-		Do: p.Summarized().Do.Text}
+	j := judgement{Level: level{p.Level()}, Title: titleOf(v), What: v.Why, Do: p.Summarized().Do.Text}
 	if v.Rule == topology.RuleHealthy && !j.is(summary.Healthy) {
 		j.Title, j.What = causeBesideVerdict(p)
 	}
@@ -103,6 +96,10 @@ func judge(p api.Product) judgement {
 		j.Does = repairsNow
 	}
 	return j
+}
+
+func titleOf(v topology.Verdict) string {
+	return cmp.Or(v.Row().Title, strings.ReplaceAll(string(v.Rule), "-", " "))
 }
 
 const repairsNow = "failoverd repairs it now"

@@ -26,10 +26,11 @@ func TestAStepIsSeenAtOnce(t *testing.T) {
 	assert.Less(t, best, 300*time.Millisecond)
 	w.backend.Finish("shop")
 	until(t, heard, "Master moved") // the plan is over, and in this world nothing else happened
-	assert.Contains(t, words(w.page("/products/shop")), "Last switchover: db1 → db2")
+	assert.Contains(t, words(w.page("/products/shop")), "Master db1 handed over to db2")
 }
 
 func TestAPageHearsOnlyWhatChanged(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, "blog", "shop")
 	heard := w.open("/", "")
 	w.backend.See("shop", apitest.LostViews("shop", "db3")...)
@@ -46,6 +47,7 @@ func TestAPageHearsOnlyWhatChanged(t *testing.T) {
 }
 
 func TestAPageWithOtherElementsIsLoadedAnew(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, "shop")
 	heard := w.open("/", "")
 	w.backend.AddShop("wiki")
@@ -58,6 +60,7 @@ func TestAPageWithOtherElementsIsLoadedAnew(t *testing.T) {
 }
 
 func TestAPageSaysThatNobodyLeadsOrAnswers(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, "shop")
 	heard := w.open("/", "")
 	w.backend.Lose()

@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel/login"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // form is the page of an order.
@@ -305,7 +306,7 @@ func (v *visit) faster() []string {
 	for i := len(entries) - 1; i >= 0; i-- {
 		if e := entries[i]; e.Plan != 0 && e.To != "" && promote.Kind(e.What).Promotes() && e.Result == journal.ResultDone {
 			return []string{fmt.Sprintf("somebody was faster: %s requested a %s from %s to %s at %s, %q", e.Actor, e.What, e.From,
-				e.To, clock(e.At), e.Why)}
+				e.To, topology.Clock(e.At), e.Why)}
 		}
 	}
 	return nil

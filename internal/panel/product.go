@@ -1,18 +1,29 @@
 package panel
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
+
+// productView is the text of a product's page, in which each fact stands once.
+type productView struct {
+	verdict verdictView
+	plan    planView
+	chain   chainView
+	printed *printed
+}
 
 // verdictView is the head of a product's page: what is the matter and what comes of it.
 type verdictView struct {
@@ -44,8 +55,8 @@ type chainView struct {
 	// Promise and Throttle are words for people, each empty when there is nothing to say.
 	Promise, Throttle string
 	Versions          string
-	Epoch             uint64
-	Last              *topology.Promotion
+	// Last is the latest promotion, nil while the summary tells of it.
+	Last *topology.Promotion
 	// Cautions are the unmet requirements and the warnings, as sentences.
 	Cautions []string
 	// Product is its name, and Compared the latest comparison of its data, nil for none.
@@ -56,12 +67,11 @@ type chainView struct {
 type serverRow struct {
 	Name, Addr, Seat, Zone, ZoneClass, Version string
 	State                                      serverState
-	Acks                                       bool
+	Acker                                      bool
 	Promote                                    topology.Preference
 	Delay                                      topology.Duration
-	Lag                                        *int64
-	// Behind is the lag in seconds, empty for the master.
-	Behind string
+	// Lag is empty for the master.
+	Lag string
 }
 
 func productParts(v *visit) []part {
@@ -69,46 +79,75 @@ func productParts(v *visit) []part {
 	if !known {
 		return nil
 	}
-	parts := []part{
-		{id: "verdict", template: "verdict", audience: p.Name, view: func() any { return verdictOf(p, v.now.at) }},
-		{id: "plan", template: "plan", audience: p.Name, view: func() any { return planOf(p.Open, p.Waiting, p.Underway) }},
-		{id: "chain", template: "chain", audience: p.Name, view: func() any { return chainOf(p.Product, v.now.zones) }},
+	page := sync.OnceValue(func() productView { return productViewOf(p, v.now) })
+	return []part{
+		{id: "verdict", template: "verdict", audience: p.Name, view: func() any { return page().verdict }},
+		{id: "plan", template: "plan", audience: productURL(p.Name), view: func() any { return page().plan }},
+		{id: "chain", template: "chain", audience: p.Name, view: func() any { return page().chain }},
 		productGraphs(v, p),
 		{id: "why", template: "why", audience: p.Name, view: func() any { return whyOf(p) }},
 		{id: "orders", template: "orders", audience: p.Name + " " + string(v.person.Role), view: func() any { return buttons(v, p) }},
 	}
-	return parts
+}
+
+func productViewOf(p product, now *snapshot) productView {
+	above := &printed{servers: p.Servers}
+	head := verdictOf(p, now.at)
+	if a := head.Answers; a != nil {
+		for _, h := range a.Happened {
+			above.sentences = append(above.sentences, h.Text)
+		}
+		for _, answer := range a.Rest {
+			above.sentences = append(above.sentences, answer.Text)
+		}
+		if p.Open != nil || head.Does == repairsNow && !p.Summary.Do.Needed { // the plan's steps say it, or "What to do"
+			head.Does = ""
+		}
+	}
+	head.What = above.once(head.What)
+	for _, also := range p.Product.Also {
+		unmet := map[string][]topology.Unmet{also.Server: p.Unmet()[also.Server]}
+		if also.Rule == topology.RuleServerUnfit && len(console.Unmet(unmet)) > 0 { // it stands below the chain, with its remedy
+			continue
+		}
+		head.Also = append(head.Also, advice{cmp.Or(above.once(also.Why), titleOf(also)), above.once(also.Advice(p.Name))})
+	}
+	plan := planOf(p.Open, p.Waiting, p.Underway)
+	plan.Why, plan.Waiting = above.once(plan.Why), above.once(plan.Waiting)
+	return productView{head, plan, chainOf(p.Product, now.zones, above), above}
 }
 
 func verdictOf(p product, now time.Time) verdictView {
-	out := verdictView{Name: p.Name, Mode: modeOf(p.Product), judgement: p.judgement, Pause: p.Pause, Scheduled: p.Scheduled,
+	return verdictView{Name: p.Name, Mode: modeOf(p.Product), judgement: p.judgement, Pause: p.Pause, Scheduled: p.Scheduled,
 		Answers: answersOf(p.Summary, now)}
-	for _, also := range p.Product.Also {
-		out.Also = append(out.Also, advice{also.Why, also.Advice(p.Name)})
-	}
-	return out
 }
 
-func chainOf(p api.Product, zones []string) chainView {
-	out := chainView{Chain: draw(p.Name, p.Servers, zones), Protected: p.Protected, ProtectedWhy: p.ProtectedWhy, Acks: p.Acks,
-		Ackers: p.Ackers, Versions: p.Versions, Epoch: p.Epoch, Last: p.Last,
-		Cautions: cautions(p), Product: p.Name, Compared: p.Verification}
-	out.Promise = console.Promise(p.Promise)
+func chainOf(p api.Product, zones []string, above *printed) chainView {
+	out := chainView{Chain: draw(p.Name, p.Servers, zones), Protected: p.Protected, ProtectedWhy: above.once(p.ProtectedWhy), Acks: p.Acks,
+		Ackers: p.Ackers, Promise: console.Promise(p.Promise), Versions: above.once(p.Versions), Product: p.Name, Compared: p.Verification}
 	for _, o := range console.Readiness(p.Rehearsed(), p.Verdict) {
-		out.Readiness = append(out.Readiness, answer{Class: classOf(topology.Claim{Answer: o.Answer}, topology.Yes), Text: o.Text})
+		if text := above.once(o.Text); text != "" {
+			out.Readiness = append(out.Readiness, answer{Class: classOf(topology.Claim{Answer: o.Answer}, topology.Yes), Text: text})
+		}
 	}
 	if p.ThrottleMicros > 0 {
 		out.Throttle = console.Throttle(p.ThrottleMicros)
 	}
+	for _, caution := range cautions(p) {
+		if text := above.once(caution); text != "" {
+			out.Cautions = append(out.Cautions, text)
+		}
+	}
+	tellsOfLast := func(h summary.Happening) bool { return string(h.Kind) == p.Last.Kind }
+	if p.Last != nil && !slices.ContainsFunc(p.Summarized().Happened, tellsOfLast) {
+		out.Last = p.Last
+	}
 	for _, s := range inOrder(p.Servers) {
 		row := serverRow{Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
-			State: stateOf(s), Acks: s.Acker, Lag: s.Lag}
-		row.Promote, row.Delay = s.Promote, s.Delay
-		if s.Lag != nil && *s.Lag == 0 { // the seconds say it
-			row.Lag = nil
-		}
+			State: stateOf(s), Acker: s.Acker, Promote: s.Promote, Delay: s.Delay}
+		row.State.Why = above.onceOf(s.Name, row.State.Why)
 		if s.Seat != topology.Master {
-			row.Behind = p.LagText(s)
+			row.Lag = p.LagText(s)
 		}
 		if s.Facts != nil {
 			row.Version = s.Facts.Version
@@ -176,8 +215,13 @@ func explanationView(v *visit) (any, error) {
 		return nil, err
 	}
 	out := explanation{Explanation: e, Examined: v.Now(), Alone: v.Header.Get("HX-Request") == ""}
+	above := &printed{}
+	if p, known := v.product(); known && !out.Alone {
+		above = productViewOf(p, v.now).printed
+	}
 	for i, fit := range e.Fits {
 		if fit.Fits && (i < len(e.Fits)-1 || fit.Rule == e.Verdict.Rule) { // the last one always fits
+			fit.Why = above.once(fit.Why)
 			out.Fits = append(out.Fits, fit)
 		}
 	}

@@ -87,11 +87,16 @@ func TestCopiesSayWhetherTheyCanBeRestored(t *testing.T) {
 	card := weeks([]wire.Day{{Date: "2026-12-21", Snapshots: 96, Passed: 1}, {Date: "2026-12-20", Snapshots: 3, Failed: 1},
 		{Date: "2026-12-22", Snapshots: 1}}, now)
 	require.Len(t, card, calendarWeeks)
-	require.Len(t, card[calendarWeeks-1], 2, "today is a Tuesday")
-	assert.Equal(t, "21 December: 96 snapshots, 1 drill passed", card[calendarWeeks-1][0].Text)
-	assert.Equal(t, "has", card[calendarWeeks-1][1].Class)
-	assert.Equal(t, "failed", card[calendarWeeks-2][6].Class)
-	assert.Empty(t, card[0][0].Class)
+	require.Len(t, card[calendarWeeks-1].Days, 2, "today is a Tuesday")
+	assert.Equal(t, "21 December: 96 snapshots, 1 drill passed", card[calendarWeeks-1].Days[0].Text)
+	assert.Equal(t, "has", card[calendarWeeks-1].Days[1].Class)
+	assert.Equal(t, "failed", card[calendarWeeks-2].Days[6].Class)
+	assert.Empty(t, card[0].Days[0].Class)
+	var months []string
+	for _, row := range card {
+		months = append(months, row.Month)
+	}
+	assert.Equal(t, []string{"Nov", "", "", "Dec", "", ""}, months)
 
 	w := newWorld(t, "shop")
 	assert.Contains(t, words(w.page("/copies")), "No dump service reports")
@@ -127,6 +132,18 @@ func TestCopiesShowTheRecoveryPoint(t *testing.T) {
 	for _, text := range []string{`"good">Backups: <b>encrypted</b>`, "<li>Backups: <b>not encrypted</b>", "<b>encryption unknown</b>",
 		"any moment from 2026-11-15 20:00:00Z to 2026-11-22 20:44:00Z", "at the dump slave: it has no replication link"} {
 		assert.Contains(t, page, text)
+	}
+}
+
+func TestBackupsPageSaysAgesInMinutesAndExplainsItsCalendar(t *testing.T) {
+	w := newWorld(t, "shop")
+	_, err := w.client.ReportCopies(t.Context(), "shop", wire.Report{Instance: "one", Server: "db4", EveryMs: 900_000,
+		Newest: &wire.Copy{ID: "s1", AgeMs: 20_000}, Stores: []wire.StoreReport{{Name: "s3", Newest: "s1", AgeMs: 70_000, ShippedMs: 3000}}})
+	require.NoError(t, err)
+	page := words(w.page("/copies"))
+	for _, says := range []string{"The newest snapshot is less than a minute old", "Mon Tue Wed Thu Fri Sat Sun Oct 12",
+		"newest snapshot 1 min old; binary log up to less than a minute ago", "no snapshot snapshots ✓ drill passed ✕ drill failed"} {
+		assert.Contains(t, page, says)
 	}
 }
 

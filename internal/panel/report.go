@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // postMortem is a plan that has ended, with its four answers as of Written.
@@ -22,7 +23,7 @@ type postMortem struct {
 
 // reportText is a post-mortem to go on with, as Markdown.
 var reportText = template.Must(template.New("report").
-	Funcs(template.FuncMap{"took": console.Took, "clock": clock, "cell": markdownCell, "plain": console.PlainStep}).Parse(
+	Funcs(template.FuncMap{"took": console.Took, "clock": topology.Clock, "cell": markdownCell, "plain": console.PlainStep}).Parse(
 	`# {{.Product}}: {{.Title}}
 {{range .Answers}}
 - **{{.Question}}:** {{cell .Answer}}

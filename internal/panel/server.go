@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -42,6 +43,7 @@ func serverParts(v *visit) []part {
 	}
 	r := v.detailsOf(p.Name, s.Name)
 	d, problem, since := r.Value, whyNotCurrent(r, "server details"), time.Since(r.At).Milliseconds()
+	promotions := v.promotionsOf(p)
 	current := problem == "" && s.Up && d.Probe != nil && d.Probe.Current
 	one := func(name string, view func() any) part {
 		return part{id: name, template: name, audience: serverURL(p.Name, s.Name), view: view}
@@ -51,7 +53,7 @@ func serverParts(v *visit) []part {
 	return []part{
 		one("server-head", func() any { return serverHeadOf(p, s, v.now.zones) }),
 		one("server-age", func() any { return serverNotice(s, d.Probe, problem, since) }),
-		one("graphs", func() any { return serverGraphs(s, d.Trends, problem) }),
+		one("graphs", func() any { return serverGraphs(s, d.Trends, promotions, v.now.at, problem) }),
 		one("server-unmet", func() any { return d.Unmet }),
 		one("server-replication", func() any { return replicationOf(p, s, d.Probe, current) }),
 		one("server-gtids", func() any { return gtidsOf(d.Probe) }),
@@ -76,6 +78,9 @@ type serverHead struct {
 func serverHeadOf(p product, s api.Server, zones []string) serverHead {
 	out := serverHead{Product: p.Name, Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
 		State: stateOf(s), Level: p.judgement.Level, Verdict: p.First()}
+	if why := out.State.Why; why != "" && strings.Contains(p.What, why) { // it stands above
+		out.Verdict = p.Title
+	}
 	out.Class = map[string]string{"up": "healthy", "busy": "acting", "away": "risk", "down": "needs"}[out.State.Class]
 	if s.Seat != topology.Master {
 		out.Lag = p.LagText(s)
@@ -102,8 +107,8 @@ func serverNotice(s api.Server, probe *api.Probe, problem string, since int64) s
 }
 
 // serverGraphs leaves out the lag of a master that was no replica in the last hour.
-func serverGraphs(s api.Server, t api.Trends, problem string) graphsView {
-	out := graphsOf(t, "Replication lag", "Commits", problem)
+func serverGraphs(s api.Server, t api.Trends, promotions []topology.Promotion, now time.Time, problem string) graphsView {
+	out := graphsOf(t, "Replication lag", "Commits", problem).marked(promotions, now)
 	out.Problem = "" // the notice has it
 	if s.Seat == topology.Master && len(out.Graphs) > 0 && out.Graphs[0].Line == "" {
 		out.Graphs = out.Graphs[1:]

@@ -3,10 +3,13 @@ package panel
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/memo"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // readings are what pages show beside the snapshot. All who look at the same server or product share one request, and no open
@@ -14,13 +17,16 @@ import (
 type readings struct {
 	details *memo.Cache[api.ServerDetails]
 	trends  *memo.Cache[api.Trends]
+	// promotions are read once for each epoch of a product.
+	promotions *memo.Cache[[]topology.Promotion]
 }
 
 func newReadings() readings {
 	const every, timeout = lookEvery / 2, 3 * time.Second // so each snapshot starts a request
 	return readings{
-		details: &memo.Cache[api.ServerDetails]{Every: every, Retry: every, Timeout: timeout, Wait: leaderWithin},
-		trends:  &memo.Cache[api.Trends]{Every: every, Retry: every, Timeout: timeout, Wait: every},
+		details:    &memo.Cache[api.ServerDetails]{Every: every, Retry: every, Timeout: timeout, Wait: leaderWithin},
+		trends:     &memo.Cache[api.Trends]{Every: every, Retry: every, Timeout: timeout, Wait: every},
+		promotions: &memo.Cache[[]topology.Promotion]{Every: time.Hour, Retry: timeout, Timeout: timeout, Wait: 2 * lookApart},
 	}
 }
 
@@ -34,6 +40,26 @@ func (v *visit) trendsOf(product string) memo.Reading[api.Trends] {
 	return v.readings.trends.Get(v.Context(), product, func(ctx context.Context) (api.Trends, error) {
 		return v.Client.Trends(ctx, product)
 	})
+}
+
+// promotionsOf returns the promotions for a product's graphs, the oldest first. The status has the latest one at once, and the
+// history those before it.
+func (v *visit) promotionsOf(p product) []topology.Promotion {
+	if p.Last == nil || v.now.at.Sub(p.Last.At) > time.Hour { // no graph is longer
+		return nil
+	}
+	earlier := v.readings.promotions.Get(v.Context(), fmt.Sprint(p.Name, " ", p.Last.Epoch),
+		func(ctx context.Context) (out []topology.Promotion, err error) {
+			entries, err := v.Client.History(ctx, p.Name, journal.HistoryKept)
+			for _, e := range entries {
+				if e.Promoted() && e.Epoch < p.Last.Epoch {
+					began := e.At.Add(-time.Duration(e.Ms) * time.Millisecond)
+					out = append(out, topology.Promotion{Epoch: e.Epoch, Kind: e.What, From: e.From, To: e.To, At: began})
+				}
+			}
+			return out, err
+		})
+	return append(slices.Clip(earlier.Value), *p.Last)
 }
 
 // readingTooOld is the age from which a reading is not shown as the present.

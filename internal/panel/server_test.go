@@ -105,13 +105,13 @@ func TestAServersPageHasItsStateSettingsAndStatements(t *testing.T) {
 		w.control.RecordTrends(func(string) topology.View { return views[0] })
 	}
 	page := html.UnescapeString(words(w.page("/products/shop/servers/db3")))
-	for _, says := range []string{"Lag at least 42 s , 7 transactions behind", "Source db2 10.0.0.2:3306", "IO thread running",
+	for _, says := range []string{"Lag at least 42 s Not executed 7 transactions", "Source db2 10.0.0.2:3306", "IO thread running",
 		"SQL thread stopped error 1032: no such row", ":994-1000", "sync_binlog 0", "SET PERSIST sync_binlog = 1",
 		"SET PERSIST max_connect_errors = 1000000", "Running for 214 s id 8812 reports@10.0.7.21 database shop executing SELECT",
-		"Idle, in a transaction for 31 s", "Replication lag now 42 s , highest 42 s"} {
+		"Idle, in a transaction for 31 s", "Replication lag now 42 s"} {
 		assert.Contains(t, page, says)
 	}
-	assert.Contains(t, words(w.page("/products/shop")), "at least 42 s 7 trx")
+	assert.Contains(t, words(w.page("/products/shop")), "at least 42 s 8.4.6")
 	assert.Contains(t, words(w.page("/products/shop/servers/db1")), "each commit waits for 1 acknowledgement")
 
 	status, body := w.get("/products/shop/servers/db9")

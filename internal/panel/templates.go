@@ -7,12 +7,12 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 //go:embed templates
@@ -20,22 +20,25 @@ var templateFiles embed.FS
 
 // templates are all templates. Each may use any other by its name.
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"asset":      asset,
-	"took":       console.Took,
-	"age":        console.Age,
-	"text":       text,
-	"sentence":   func(s string) template.HTML { return text(sentence(s)) },
-	"capital":    capital,
-	"product":    productURL,
-	"server":     serverURL,
-	"seconds":    api.Seconds,
-	"count":      count[int],
-	"ago":        func(seconds int64) string { return count(seconds, "second", "seconds") + " ago" },
-	"clock":      clock,
-	"number":     number,
-	"unreadable": func() string { return whenUnreadable },
-	"whole":      func(n int) string { return number(int64(n)) },
-	"choice":     func(name, label, chosen string, choices []string) choice { return choice{name, label, chosen, choices} },
+	"asset":       asset,
+	"took":        console.Took,
+	"age":         console.Age,
+	"text":        text,
+	"sentence":    func(s string) template.HTML { return text(sentence(s)) },
+	"capital":     capital,
+	"product":     productURL,
+	"server":      serverURL,
+	"seconds":     api.Seconds,
+	"count":       count[int],
+	"ago":         func(seconds int64) string { return count(seconds, "second", "seconds") + " ago" },
+	"clock":       topology.Clock,
+	"chainLegend": func() []legendItem { return chainLegend },
+	"minutes":     minutes,
+	"weekdays":    func() []string { return []string{"Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"} },
+	"number":      number,
+	"unreadable":  func() string { return whenUnreadable },
+	"whole":       func(n int) string { return number(int64(n)) },
+	"choice":      func(name, label, chosen string, choices []string) choice { return choice{name, label, chosen, choices} },
 }).ParseFS(templateFiles, "templates/*.html"))
 
 // choice is a field with the words that may be chosen.
@@ -91,6 +94,17 @@ func count[N int | int64](n N, one, many string) string {
 	return number(int64(n)) + " " + many
 }
 
+// minutes is an age on a page that is sent once a minute.
+func minutes(ms int64) string {
+	switch {
+	case ms < 0 || ms >= 120_000:
+		return console.Age(ms)
+	case ms < 60_000:
+		return "less than a minute"
+	}
+	return "1 min"
+}
+
 // number writes thousands apart.
 func number(n int64) string {
 	digits := strconv.FormatInt(n, 10)
@@ -99,6 +113,3 @@ func number(n int64) string {
 	}
 	return digits
 }
-
-// clock is a moment as the log writes it, to the second.
-func clock(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
