@@ -2,6 +2,7 @@ package panel
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,12 +23,23 @@ func sampleWorld(t *testing.T) *world {
 	w := newWorld(t)
 	b := w.backend
 	see := func(product string, views []topology.View) { b.See(product, moved(product, views)...) }
-	for _, product := range sample {
+	add := func(product string) {
 		b.Must(journal.Command{Actor: "bob", Inventory: &journal.Inventory{Chains: []topology.Chain{movedChain(product)}}})
 		b.Must(journal.Command{Actor: "bob", Mode: &journal.SetMode{Product: product, Mode: topology.Auto}})
 		see(product, apitest.HealthyViews(product))
 	}
+	// Each sample of the hour copies the whole journal, so it is recorded while that has only the products whose graphs are shown.
+	withGraphs := []string{"accounts", "payments", "shop"}
+	for _, product := range withGraphs {
+		add(product)
+	}
 	see("payments", apitest.LostViews("payments", "db1", "db2"))
+	w.recordHour()
+	for _, product := range sample {
+		if !slices.Contains(withGraphs, product) {
+			add(product)
+		}
+	}
 	see("stock", apitest.LostViews("stock", "db3"))
 	b.Must(journal.Command{Actor: "bob", Mode: &journal.SetMode{Product: "mail", Mode: topology.Observe}})
 	b.Must(journal.Command{Actor: "bob", Pause: &journal.SetPause{Product: "blog",
@@ -41,7 +53,6 @@ func sampleWorld(t *testing.T) *world {
 		b.Step("warehouse", "", ms)
 	}
 	see("warehouse", promotedViews("warehouse"))
-	w.recordHour()
 	return w
 }
 

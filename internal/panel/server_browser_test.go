@@ -10,6 +10,7 @@ import (
 )
 
 func TestAServersPageInABrowser(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, "shop")
 	w.recordHour()
 	b := openSite(t, w)
