@@ -94,7 +94,7 @@ func (s *screen) show(ctx context.Context) error {
 	go s.readKeys(ctx, keys) // not waited for: a read of a terminal cannot be ended
 	s.start(func() { s.gatherStatus(ctx) })
 	s.start(func() { s.gatherWrites(ctx) })
-	s.start(func() { s.checkWrites(ctx) })
+	s.start(func() { s.checkWrites(ctx, s.judge) })
 	tick := time.NewTicker(redrawEvery)
 	defer tick.Stop()
 	for {

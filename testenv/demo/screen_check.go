@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -15,6 +16,7 @@ import (
 )
 
 const (
+	// checkTimeout limits the first attempt of a check. A busy machine needs longer, so it is doubled each time it runs out.
 	checkTimeout = 5 * time.Second
 	// settleTime is how long the end of the demo waits for a master that can be asked.
 	settleTime = 30 * time.Second
@@ -28,30 +30,57 @@ func (s *screen) askCheck() {
 	}
 }
 
-// checkWrites makes the checks that are asked for.
-func (s *screen) checkWrites(ctx context.Context) {
+// judgeFunc is one attempt to compare the ledgers with the master.
+type judgeFunc func(context.Context) (ledger.Verdict, error)
+
+// checkWrites makes the checks that are asked for, each to its end.
+func (s *screen) checkWrites(ctx context.Context, judge judgeFunc) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.checks:
 		}
-		j, err := s.judge(ctx)
-		done := check{at: time.Now(), lost: len(j.Lost), phantom: len(j.Phantom)}
-		switch {
-		case ctx.Err() != nil:
-			return
+		j, err := judgeUntilDone(ctx, judge, func(err error) {
+			s.noteCheck(check{trouble: err.Error()}, console.Warn, "cannot check for lost writes yet, and tries again: "+err.Error())
+		})
+		switch done := (check{lost: len(j.Lost), phantom: len(j.Phantom)}); {
 		case err != nil:
-			done.trouble = err.Error()
-			s.log(done.at, console.Warn, "could not check for lost writes: "+done.trouble)
+			return
 		case done.lost+done.phantom > 0:
-			s.log(done.at, inverse, lossText(j))
+			s.noteCheck(done, inverse, lossText(j))
 		default:
-			s.log(done.at, console.Good, fmt.Sprintf("checked: all %d acknowledged writes are on the master", j.Acked))
+			s.noteCheck(done, console.Good, fmt.Sprintf("checked: all %d acknowledged writes are on the master", j.Acked))
 		}
-		s.mu.Lock()
-		s.known.check = done
-		s.mu.Unlock()
+	}
+}
+
+func (s *screen) noteCheck(c check, look console.Style, text string) {
+	c.at = time.Now()
+	s.log(c.at, look, text)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.known.check = c
+}
+
+// judgeUntilDone repeats judge until it succeeds or ctx ends. It calls delayed after the first attempt, if that fails.
+func judgeUntilDone(ctx context.Context, judge judgeFunc, delayed func(error)) (ledger.Verdict, error) {
+	var first sync.Once
+	for timeout := checkTimeout; ; {
+		limited, cancel := context.WithTimeout(ctx, timeout)
+		j, err := judge(limited)
+		slow := limited.Err() != nil
+		cancel()
+		if err == nil || ctx.Err() != nil {
+			return j, err
+		}
+		first.Do(func() { delayed(err) })
+		if slow {
+			timeout *= 2
+		}
+		if wait(ctx, gatherEvery); ctx.Err() != nil {
+			return j, err
+		}
 	}
 }
 
@@ -66,8 +95,6 @@ func lossText(j ledger.Verdict) string {
 // judge compares the ledgers as they are with the master. When the master changes
 // meanwhile the comparison means nothing, and is an error.
 func (s *screen) judge(ctx context.Context) (ledger.Verdict, error) {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
 	before, err := s.stage.Status(ctx)
 	if err != nil {
 		return ledger.Verdict{}, err
@@ -156,19 +183,8 @@ func (s *screen) finalJudgement(ctx context.Context, out io.Writer) (ledger.Verd
 	defer s.work.Wait()
 	ctx, cancel := context.WithTimeout(ctx, settleTime)
 	defer cancel()
-	revived := false
-	for {
-		j, err := s.judge(ctx)
-		if err == nil {
-			return j, nil
-		}
-		if !revived {
-			fmt.Fprintf(out, "the master cannot be asked yet (%v): bringing back what is down\n", err)
-			s.revive(ctx)
-			revived = true
-		}
-		if wait(ctx, gatherEvery); ctx.Err() != nil {
-			return j, err
-		}
-	}
+	return judgeUntilDone(ctx, s.judge, func(err error) {
+		fmt.Fprintf(out, "the master cannot be asked yet (%v): bringing back what is down\n", err)
+		s.revive(ctx)
+	})
 }
