@@ -132,11 +132,7 @@ func (s *State) brake(index uint64, c Command) error {
 }
 
 // skipped records a recovery that was due and not done, so that a person can find the reason.
-func (s *State) skipped(index uint64, c Command) error {
-	p, err := s.product(c.Skipped.Product)
-	if err != nil {
-		return err
-	}
+func (s *State) skipped(p *Product, index uint64, c Command) error {
 	s.record(Entry{ID: index, At: c.At, Product: c.Skipped.Product, What: string(c.Skipped.Action), Result: ResultSkipped,
 		Rule: c.Skipped.Rule, Outcome: "skipped: " + c.Skipped.Because, Actor: c.Actor, Via: c.Via, Why: c.Skipped.Why, Epoch: p.Chain.Epoch})
 	return nil

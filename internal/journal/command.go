@@ -232,11 +232,11 @@ func (s *State) do(index uint64, c Command) error {
 	case c.Inventory != nil:
 		return s.inventory(index, c)
 	case c.Mode != nil:
-		return s.mode(index, c)
+		return s.atProduct(index, c, s.mode)
 	case c.Pause != nil:
-		return s.pause(index, c)
+		return s.atProduct(index, c, s.pause)
 	case c.Accept != nil:
-		return s.accept(c)
+		return s.atProduct(index, c, s.accept)
 	case c.Done != nil:
 		return s.done(index, c)
 	case c.Abort != nil:
@@ -248,17 +248,17 @@ func (s *State) do(index uint64, c Command) error {
 	case c.Publish != nil:
 		return s.publish(*c.Publish)
 	case c.UUIDs != nil:
-		return s.uuids(*c.UUIDs)
+		return s.atProduct(index, c, s.uuids)
 	case c.Events != nil:
-		return s.events(*c.Events)
+		return s.atProduct(index, c, s.events)
 	case c.Brake != nil:
 		return s.brake(index, c)
 	case c.Skipped != nil:
-		return s.skipped(index, c)
+		return s.atProduct(index, c, s.skipped)
 	case c.Copies != nil:
-		return s.copies(index, c)
+		return s.atProduct(index, c, s.copies)
 	case c.Stale != nil:
-		return s.stale(*c.Stale)
+		return s.atProduct(index, c, s.stale)
 	case c.SessionChange != nil:
 		return s.visit(index, c)
 	case c.Revoke != nil:
@@ -272,23 +272,32 @@ func (s *State) do(index uint64, c Command) error {
 	case c.Passwords != nil:
 		return s.passwords(index, c)
 	case c.Hooked != nil:
-		return s.hooked(*c.Hooked)
+		return s.atProduct(index, c, s.hooked)
 	case c.News != nil:
 		return s.news(index, *c.News)
 	case c.Moved != nil:
-		return s.moved(index, c)
+		return s.atProduct(index, c, s.moved)
 	case c.Schedule != nil:
-		return s.schedule(index, c)
+		return s.atProduct(index, c, s.schedule)
 	case c.Roll != nil:
-		return s.roll(index, c)
+		return s.atProduct(index, c, s.roll)
 	case c.Found != nil:
-		return s.found(index, c)
+		return s.atProduct(index, c, s.found)
 	case c.Verified != nil:
-		return s.verified(index, c)
+		return s.atProduct(index, c, s.verified)
 	case c.Encryption != nil:
-		return s.encryption(*c.Encryption)
+		return s.atProduct(index, c, s.encryption)
 	}
 	return fmt.Errorf("journal entry %d is of a kind that this version of failoverd does not know: upgrade this watcher", index)
+}
+
+// atProduct applies a command to the product that it is about, which has to exist.
+func (s *State) atProduct(index uint64, c Command, apply func(*Product, uint64, Command) error) error {
+	p, err := s.product(c.About())
+	if err != nil {
+		return err
+	}
+	return apply(p, index, c)
 }
 
 func (s *State) product(name string) (*Product, error) {
@@ -299,11 +308,7 @@ func (s *State) product(name string) (*Product, error) {
 	return p, nil
 }
 
-func (s *State) mode(index uint64, c Command) error {
-	p, err := s.product(c.Mode.Product)
-	if err != nil {
-		return err
-	}
+func (s *State) mode(p *Product, index uint64, c Command) error {
 	if c.Mode.Mode != topology.Observe && c.Mode.Mode != topology.Auto {
 		return fmt.Errorf("mode %q is not observe or auto", c.Mode.Mode)
 	}
@@ -316,11 +321,7 @@ func (s *State) mode(index uint64, c Command) error {
 	return nil
 }
 
-func (s *State) pause(index uint64, c Command) error {
-	p, err := s.product(c.Pause.Product)
-	if err != nil {
-		return err
-	}
+func (s *State) pause(p *Product, index uint64, c Command) error {
 	p.Chain.Pause = c.Pause.Pause
 	entry := Entry{ID: index, At: c.At, Product: c.Pause.Product, What: "resume", Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch}
 	if c.Pause.Pause != nil {
@@ -361,11 +362,8 @@ func (s *State) publish(h Head) error {
 	return nil
 }
 
-func (s *State) events(e Events) error {
-	p, err := s.product(e.Product)
-	if err != nil {
-		return err
-	}
+func (s *State) events(p *Product, _ uint64, c Command) error {
+	e := c.Events
 	if p.Chain.Epoch != e.Epoch || p.Open != nil {
 		return fmt.Errorf("events of epoch %d, the chain is at %d or on its way to the next: %w", e.Epoch, p.Chain.Epoch, ErrStale)
 	}
@@ -373,23 +371,15 @@ func (s *State) events(e Events) error {
 	return nil
 }
 
-func (s *State) stale(stale Stale) error {
-	p, err := s.product(stale.Product)
-	if err != nil {
-		return err
-	}
-	p.Chain.Stale = stale.Servers
+func (s *State) stale(p *Product, _ uint64, c Command) error {
+	p.Chain.Stale = c.Stale.Servers
 	return nil
 }
 
-func (s *State) uuids(u UUIDs) error {
-	p, err := s.product(u.Product)
-	if err != nil {
-		return err
-	}
+func (s *State) uuids(p *Product, _ uint64, c Command) error {
 	servers := append([]topology.Server(nil), p.Chain.Servers...)
 	for i, server := range servers {
-		if uuid, ok := u.UUIDs[server.Name]; ok {
+		if uuid, ok := c.UUIDs.UUIDs[server.Name]; ok {
 			servers[i].UUID = uuid
 		}
 	}

@@ -19,12 +19,8 @@ type Copies struct {
 const sameAsOf = 20
 
 // copies records an event once. It decides nothing.
-func (s *State) copies(index uint64, c Command) error {
+func (s *State) copies(p *Product, index uint64, c Command) error {
 	e := *c.Copies
-	p, err := s.product(e.Product)
-	if err != nil {
-		return err
-	}
 	if e.What == "" || e.Outcome == "" {
 		return fmt.Errorf("product %s: a backup event without a name or an outcome", e.Product)
 	}

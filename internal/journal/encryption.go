@@ -15,11 +15,7 @@ type SetEncryption struct {
 	Encryption
 }
 
-func (s *State) encryption(set SetEncryption) error {
-	p, err := s.product(set.Product)
-	if err != nil {
-		return err
-	}
-	p.Encryption = &set.Encryption
+func (s *State) encryption(p *Product, _ uint64, c Command) error {
+	p.Encryption = new(c.Encryption.Encryption)
 	return nil
 }

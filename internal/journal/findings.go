@@ -16,12 +16,8 @@ type Found struct {
 }
 
 // found adds doubt, and never takes it away.
-func (s *State) found(index uint64, c Command) error {
+func (s *State) found(p *Product, index uint64, c Command) error {
 	f := c.Found
-	p, err := s.product(f.Product)
-	if err != nil {
-		return err
-	}
 	if p.Chain.Epoch != f.Epoch {
 		return fmt.Errorf("findings of epoch %d, the chain is at %d: %w", f.Epoch, p.Chain.Epoch, ErrStale)
 	}

@@ -55,11 +55,8 @@ func Ran(all []Hooks, moment Moment) (Hooks, bool) {
 }
 
 // hooked adds to the open plan, or to the entry that it left. What readers have stays as it is.
-func (s *State) hooked(h Hooked) error {
-	p, err := s.product(h.Product)
-	if err != nil {
-		return err
-	}
+func (s *State) hooked(p *Product, _ uint64, c Command) error {
+	h := *c.Hooked
 	add := func(all []Hooks) ([]Hooks, error) {
 		if _, known := Ran(all, h.Moment); known {
 			return nil, fmt.Errorf("product %s: the hooks %s plan %d ran already: %w", h.Product, h.Moment, h.Plan, ErrStale)
@@ -75,6 +72,7 @@ func (s *State) hooked(h Hooked) error {
 	}
 	for i := len(s.History) - 1; i >= 0; i-- {
 		if e := s.History[i]; e.Plan == h.Plan && e.Product == h.Product {
+			var err error
 			if e.Hooks, err = add(e.Hooks); err != nil {
 				return err
 			}

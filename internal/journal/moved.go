@@ -42,11 +42,8 @@ func (m Moved) String() string {
 }
 
 // moved records a Moved once for each promotion: after a change of leader the next one may find the same.
-func (s *State) moved(index uint64, c Command) error {
+func (s *State) moved(_ *Product, index uint64, c Command) error {
 	m := *c.Moved
-	if _, err := s.product(m.Product); err != nil {
-		return err
-	}
 	for _, e := range s.History {
 		if e.Moved != nil && e.Product == m.Product && e.Epoch == m.Epoch {
 			return nil

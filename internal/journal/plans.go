@@ -12,12 +12,8 @@ import (
 
 // accept opens a plan: refused if one is open or its epoch is not the next, so
 // that no effect ever happens without a committed intent.
-func (s *State) accept(c Command) error {
+func (s *State) accept(p *Product, _ uint64, c Command) error {
 	plan := *c.Accept
-	p, err := s.product(plan.Product)
-	if err != nil {
-		return err
-	}
 	if p.Open != nil {
 		return fmt.Errorf("product %s: plan %d (%s) is open: %w", plan.Product, p.Open.Plan.ID, p.Open.Plan.Kind, ErrStale)
 	}

@@ -15,11 +15,7 @@ type Roll struct {
 	Next    promote.Rolling `json:"next"`
 }
 
-func (s *State) roll(index uint64, c Command) error {
-	p, err := s.product(c.Roll.Product)
-	if err != nil {
-		return err
-	}
+func (s *State) roll(p *Product, index uint64, c Command) error {
 	next, was := c.Roll.Next, promote.Rolling{}
 	if p.Rolling != nil {
 		was = *p.Rolling

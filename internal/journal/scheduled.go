@@ -46,11 +46,7 @@ type Schedule struct {
 	Ordered time.Time `json:"ordered,omitzero"`
 }
 
-func (s *State) schedule(index uint64, c Command) error {
-	p, err := s.product(c.Schedule.Product)
-	if err != nil {
-		return err
-	}
+func (s *State) schedule(p *Product, index uint64, c Command) error {
 	entry := Entry{ID: index, At: c.At, Product: c.Schedule.Product, Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch}
 	was := p.Scheduled
 	if next := c.Schedule.Switchover; next != nil {

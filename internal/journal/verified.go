@@ -11,11 +11,7 @@ type Verified struct {
 }
 
 // verified keeps the result. One of an earlier epoch is about another master, and changes no server.
-func (s *State) verified(index uint64, c Command) error {
-	p, err := s.product(c.Verified.Product)
-	if err != nil {
-		return err
-	}
+func (s *State) verified(p *Product, index uint64, c Command) error {
 	v := c.Verified.Verification
 	if p.Verification != nil && p.Verification.Began.Equal(v.Began) { // proposed again after a lost answer
 		return nil
