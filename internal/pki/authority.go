@@ -15,7 +15,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/big"
 	"net"
 	"os"
 	"path/filepath"
@@ -43,35 +42,27 @@ const (
 // is valid for ten years. It refuses to replace a file that is there (errors.Is fs.ErrExist): a new authority
 // would lock out every certificate that the old one issued.
 func CreateCA(certPath, keyPath string) error {
+	return createAuthority(certPath, keyPath, pkix.Name{CommonName: "failoverd CA"}, nil, nil)
+}
+
+// createAuthority makes a CA below root, or a root itself if that is nil. Below a root one more CA may follow, the issuer.
+func createAuthority(certPath, keyPath string, subject pkix.Name, root *x509.Certificate, rootKey *ecdsa.PrivateKey) error {
 	key, err := generateKey()
 	if err != nil {
 		return err
 	}
-	template, err := authorityTemplate(pkix.Name{CommonName: "failoverd CA"}, time.Now().Add(caValidity), 1) // the issuer
+	t := &x509.Certificate{Subject: subject, NotBefore: time.Now().Add(-backdate), IsCA: true, BasicConstraintsValid: true,
+		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign}
+	if root == nil {
+		t.NotAfter, t.MaxPathLen, root, rootKey = time.Now().Add(caValidity), 1, t, key
+	} else {
+		t.NotAfter, t.MaxPathLenZero = root.NotAfter, true
+	}
+	der, err := sign(t, key.Public(), root, rootKey)
 	if err != nil {
 		return err
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		return fmt.Errorf("sign the CA certificate: %w", err)
-	}
 	return writePair(certPath, keyPath, der, key, false)
-}
-
-// authorityTemplate describes a CA below which pathLength more may follow.
-func authorityTemplate(subject pkix.Name, notAfter time.Time, pathLength int) (*x509.Certificate, error) {
-	serial, err := newSerial()
-	return &x509.Certificate{
-		SerialNumber:          serial,
-		Subject:               subject,
-		NotBefore:             time.Now().Add(-backdate),
-		NotAfter:              notAfter,
-		IsCA:                  true,
-		BasicConstraintsValid: true,
-		MaxPathLen:            pathLength,
-		MaxPathLenZero:        pathLength == 0,
-		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
-	}, err
 }
 
 // Request says what certificate to issue.
@@ -107,7 +98,7 @@ func Issue(caCertPath, caKeyPath, certPath, keyPath string, req Request) error {
 	if err != nil {
 		return err
 	}
-	der, err := req.sign(key.Public(), caCert, caKey)
+	der, err := sign(req.template(caCert), key.Public(), caCert, caKey)
 	if err != nil {
 		return err
 	}
@@ -136,24 +127,16 @@ func (r Request) check() error {
 	return nil
 }
 
-// sign returns the requested certificate for the public key, in DER form.
-func (r Request) sign(public crypto.PublicKey, ca *x509.Certificate, caKey *ecdsa.PrivateKey) ([]byte, error) {
-	template, err := r.template(ca)
-	if err != nil {
-		return nil, err
-	}
+// sign returns the certificate for the public key, in DER form. It gets a random serial number.
+func sign(template *x509.Certificate, public crypto.PublicKey, ca *x509.Certificate, caKey *ecdsa.PrivateKey) ([]byte, error) {
 	der, err := x509.CreateCertificate(rand.Reader, template, ca, public, caKey)
 	if err != nil {
-		return nil, fmt.Errorf("sign the certificate of %s: %w", r.Name, err)
+		return nil, fmt.Errorf("sign the certificate of %s: %w", template.Subject.CommonName, err)
 	}
 	return der, nil
 }
 
-func (r Request) template(ca *x509.Certificate) (*x509.Certificate, error) {
-	serial, err := newSerial()
-	if err != nil {
-		return nil, err
-	}
+func (r Request) template(ca *x509.Certificate) *x509.Certificate {
 	validity := cmp.Or(r.Validity, leafValidity)
 	now := time.Now()
 	notAfter := now.Add(validity)
@@ -161,7 +144,6 @@ func (r Request) template(ca *x509.Certificate) (*x509.Certificate, error) {
 		notAfter = ca.NotAfter
 	}
 	t := &x509.Certificate{
-		SerialNumber:          serial,
 		Subject:               pkix.Name{CommonName: r.Name, OrganizationalUnit: []string{r.Role}},
 		NotBefore:             now.Add(-backdate),
 		NotAfter:              notAfter,
@@ -186,15 +168,7 @@ func (r Request) template(ca *x509.Certificate) (*x509.Certificate, error) {
 	if len(r.Hosts) > 0 {
 		t.ExtKeyUsage = append(t.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
-	return t, nil
-}
-
-func newSerial() (*big.Int, error) {
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, fmt.Errorf("draw a serial number: %w", err)
-	}
-	return serial, nil
+	return t
 }
 
 func loadAuthority(certPath, keyPath string) (*x509.Certificate, *ecdsa.PrivateKey, error) {

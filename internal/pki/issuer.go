@@ -3,7 +3,6 @@ package pki
 import (
 	"crypto"
 	"crypto/ecdsa"
-	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
@@ -32,19 +31,8 @@ func CreateIssuer(caCertPath, caKeyPath, certPath, keyPath string) error {
 		return fmt.Errorf("%s: %w; replace the CA, as docs/access.md describes, or go on with `failoverd tls cert`", caCertPath,
 			ErrNoIntermediate)
 	}
-	key, err := generateKey()
-	if err != nil {
-		return err
-	}
-	template, err := authorityTemplate(pkix.Name{CommonName: "failoverd issuer", OrganizationalUnit: []string{RoleIssuer}}, root.NotAfter, 0)
-	if err != nil {
-		return err
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, root, key.Public(), rootKey)
-	if err != nil {
-		return fmt.Errorf("sign the issuer's certificate: %w", err)
-	}
-	return writePair(certPath, keyPath, der, key, false)
+	subject := pkix.Name{CommonName: "failoverd issuer", OrganizationalUnit: []string{RoleIssuer}}
+	return createAuthority(certPath, keyPath, subject, root, rootKey)
 }
 
 // LoadIssuer reads an issuer, and checks that a CA in the file caPath signed it.
@@ -86,7 +74,12 @@ func (i *Issuer) Sign(public crypto.PublicKey, req Request) (chainPEM []byte, er
 	if now := time.Now(); now.After(i.cert.NotAfter) {
 		return nil, fmt.Errorf("the issuer expired on %s, with its CA; replace both", i.cert.NotAfter.Format(time.DateOnly))
 	}
-	der, err := req.sign(public, i.cert, i.key)
+	return i.chain(req.template(i.cert), public)
+}
+
+// chain signs a certificate and returns it, followed by the issuer's own, in PEM form.
+func (i *Issuer) chain(template *x509.Certificate, public crypto.PublicKey) ([]byte, error) {
+	der, err := sign(template, public, i.cert, i.key)
 	if err != nil {
 		return nil, err
 	}

@@ -33,9 +33,7 @@ func (a authority) enroll(t *testing.T, issuer *Issuer, req Request) Pair {
 	chain, err := issuer.Sign(key.Public(), req)
 	if IsPerson(req.Role) {
 		require.ErrorContains(t, err, "signs no certificate for the role")
-		var der []byte
-		der, err = req.sign(key.Public(), issuer.cert, issuer.key)
-		chain = append(encodeCertificate(der), encodeCertificate(issuer.cert.Raw)...)
+		chain, err = issuer.chain(req.template(issuer.cert), key.Public())
 	}
 	require.NoError(t, err)
 	pair := Pair{a.path(req.Name + ".crt"), a.path(req.Name + ".key")}
@@ -92,8 +90,8 @@ func TestAnIssuerNeedsItsOwnRootAndOneThatAllowsIt(t *testing.T) {
 
 	key, err := generateKey()
 	require.NoError(t, err)
-	released, err := authorityTemplate(pkix.Name{CommonName: "failoverd CA"}, time.Now().Add(time.Hour), 0)
-	require.NoError(t, err)
+	released := &x509.Certificate{Subject: pkix.Name{CommonName: "failoverd CA"}, NotAfter: time.Now().Add(time.Hour), IsCA: true,
+		BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign}
 	der, err := x509.CreateCertificate(rand.Reader, released, released, key.Public(), key)
 	require.NoError(t, err)
 	require.NoError(t, writePair(stranger.cert, stranger.key, der, key, true))

@@ -10,7 +10,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
-	"fmt"
 	"math/big"
 	"slices"
 	"strings"
@@ -37,17 +36,10 @@ func encodeRSA(key *rsa.PrivateKey) []byte {
 // SignMySQL returns the certificate of a MySQL server at address, followed by the issuer's own, in PEM form. It is valid as long as
 // the CA: MySQL's clients ask for no revocation, and a renewal that fails would lock applications out.
 func (i *Issuer) SignMySQL(public crypto.PublicKey, name, address string) (chainPEM []byte, err error) {
-	template, err := Request{Role: mysqlUnit, Name: name, Hosts: []string{address}}.template(i.cert)
-	if err != nil {
-		return nil, err
-	}
+	template := Request{Role: mysqlUnit, Name: name, Hosts: []string{address}}.template(i.cert)
 	template.NotAfter, template.URIs, template.ExtKeyUsage = i.cert.NotAfter, nil, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	template.KeyUsage |= x509.KeyUsageKeyEncipherment // for ciphers that exchange keys by RSA
-	der, err := x509.CreateCertificate(rand.Reader, template, i.cert, public, i.key)
-	if err != nil {
-		return nil, fmt.Errorf("sign the certificate of %s: %w", name, err)
-	}
-	return append(encodeCertificate(der), encodeCertificate(i.cert.Raw)...), nil
+	return i.chain(template, public)
 }
 
 // refuseMySQL keeps a MySQL server from posing as the watcher of its host.

@@ -65,7 +65,7 @@ func (r Renewal) Renew(pairs []Pair) error {
 		if r.Issuer != nil && r.Issuer.Signed(cert) {
 			renewed[i], err = r.Issuer.Sign(cert.PublicKey, request)
 		} else {
-			renewed[i], err = request.sign(cert.PublicKey, caCert, caKey)
+			renewed[i], err = sign(request.template(caCert), cert.PublicKey, caCert, caKey)
 			renewed[i] = encodeCertificate(renewed[i])
 		}
 		if err != nil {
