@@ -9,8 +9,6 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/google/renameio/v2"
-
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -100,15 +98,6 @@ func (d *database) replaceInDataDir(f file) error {
 	if err != nil {
 		return err
 	}
-	pending, err := renameio.NewPendingFile(path, renameio.WithTempDir(filepath.Dir(path)), renameio.WithStaticPermissions(f.mode))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = pending.Cleanup() }()
 	owner := dir.Sys().(*syscall.Stat_t)
-	_, err = pending.WriteString(f.content)
-	if err := errors.Join(err, pending.Chown(int(owner.Uid), int(owner.Gid))); err != nil {
-		return err
-	}
-	return pending.CloseAtomicallyReplace()
+	return file{path, f.content, f.mode}.replace(int(owner.Uid), int(owner.Gid))
 }

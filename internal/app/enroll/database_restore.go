@@ -113,9 +113,9 @@ func (d *database) planRestore(p *Plan) {
 }
 
 // localAddress returns the address at which this host reaches its own server.
-func (d *database) localAddress() string {
-	if slices.Contains(strings.Split(d.facts.Variables["bind_address"], ","), d.Address) {
-		return d.Address
+func (h *host) localAddress(facts local.Facts) string {
+	if slices.Contains(strings.Split(facts.Variables["bind_address"], ","), h.Address) {
+		return h.Address
 	}
 	return "127.0.0.1"
 }
@@ -129,7 +129,7 @@ func (d *database) restore(ctx context.Context) error {
 	if err := d.mysql.Close(ctx); err != nil { // a killed restore may have left it open, and would take it for a server in use
 		return err
 	}
-	addr := net.JoinHostPort(d.localAddress(), d.facts.Variables["port"])
+	addr := net.JoinHostPort(d.localAddress(d.facts), d.facts.Variables["port"])
 	if err := d.backup.Restore(ctx, addr, local.Restorer, restorerPassword); err != nil {
 		return err
 	}
@@ -146,10 +146,10 @@ func (d *database) admitRestorer(ctx context.Context) error {
 		return err
 	}
 	password := api.NewPassword()
-	if err := d.mysql.AdmitRestorer(ctx, d.localAddress(), password); err != nil {
+	if err := d.mysql.AdmitRestorer(ctx, d.localAddress(d.facts), password); err != nil {
 		return err
 	}
-	options := fmt.Sprintf("[client]\nprotocol=TCP\nhost=%s\nport=%d\nuser=%s\npassword=%s\nget-server-public-key\n", d.localAddress(),
+	options := fmt.Sprintf("[client]\nprotocol=TCP\nhost=%s\nport=%d\nuser=%s\npassword=%s\nget-server-public-key\n", d.localAddress(d.facts),
 		d.facts.Port(), local.Restorer, password)
 	return writeAll([]file{{restoreBegunMark, "", private}, {loginsFile, strings.Join(logins, "\n"), private},
 		{restorerPassword, password, private}, {restorerOptions, options, private}})
@@ -170,7 +170,7 @@ func (d *database) adopt(ctx context.Context) error {
 		}
 	}
 	d.mysql = localServer()
-	if err := d.mysql.DropForeignAccounts(ctx, d.localAddress(), users(d.grant)); err != nil {
+	if err := d.mysql.DropForeignAccounts(ctx, d.localAddress(d.facts), users(d.grant)); err != nil {
 		return err
 	}
 	if err := d.mysql.Open(ctx); err != nil {

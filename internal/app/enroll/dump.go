@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"slices"
-	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
@@ -25,12 +23,8 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 	if hasKeys {
 		files = append(files, secret("aws-access-key", keys.Access), secret("aws-secret-key", keys.Secret))
 	}
-	address := "127.0.0.1"
-	if bound := strings.Split(facts.Variables["bind_address"], ","); slices.Contains(bound, h.Address) {
-		address = h.Address
-	}
 	configuration := func(drills bool) file {
-		addr := net.JoinHostPort(address, facts.Variables["port"])
+		addr := net.JoinHostPort(h.localAddress(facts), facts.Variables["port"])
 		drills = drills && !b.encryption.lacksIdentity()
 		return file{etc("dump.yaml"), dumpYAML(h.product, h.Name, addr, grant.Dump.User, store, hasKeys, drills) + b.encryption.yaml(), public}
 	}

@@ -67,21 +67,25 @@ func (f file) write() error {
 	if err := mkdir(filepath.Dir(f.path), dirMode); err != nil {
 		return err
 	}
+	if f.mode != forService {
+		return f.replace(-1, -1)
+	}
+	_, group, err := serviceIDs()
+	if err != nil {
+		return err
+	}
+	return f.replace(-1, group)
+}
+
+// replace puts the file in place at once, with this owner and group. -1 leaves either as it is made.
+func (f file) replace(uid, gid int) error {
 	pending, err := renameio.NewPendingFile(f.path, renameio.WithTempDir(filepath.Dir(f.path)), renameio.WithStaticPermissions(f.mode))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = pending.Cleanup() }()
-	if f.mode == forService {
-		_, group, err := serviceIDs()
-		if err != nil {
-			return err
-		}
-		if err := pending.Chown(-1, group); err != nil {
-			return err
-		}
-	}
-	if _, err := pending.WriteString(f.content); err != nil {
+	_, err = pending.WriteString(f.content)
+	if err := errors.Join(err, pending.Chown(uid, gid)); err != nil {
 		return err
 	}
 	return pending.CloseAtomicallyReplace()

@@ -156,7 +156,7 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 func (h *host) testStore(ctx context.Context, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	store, err := h.openStore(ctx, url)
+	store, err := backups{store: url, keys: h.StoreKeys}.open(ctx)
 	if err == nil {
 		err = s3.SelfTest(ctx, store, "selftest/"+h.Name+"/")
 	}

@@ -8,17 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
 // storeTimeout limits what init does at the store in one step.
 const storeTimeout = 30 * time.Second
-
-func (h *host) openStore(ctx context.Context, url string) (object.Store, error) {
-	return s3.Open(ctx, url, s3.Options{AccessKeyID: h.StoreKeys.Access, SecretAccessKey: h.StoreKeys.Secret})
-}
 
 func signingKey() (publish.PrivateKey, error) {
 	pem, err := os.ReadFile(etc("publish.key"))
@@ -30,13 +24,10 @@ func signingKey() (publish.PrivateKey, error) {
 
 // foreignConfig returns what another installation has published in the store, or nil. A store that cannot be read is left to its test.
 func (h *host) foreignConfig(ctx context.Context, url string) *publish.Document {
-	if !isBucket(url) && !exists(directoryOf(url)) { // opening would create it, for the wrong user
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout/3)
 	defer cancel()
-	store, err := h.openStore(ctx, url)
-	if err != nil {
+	store := backups{store: url, keys: h.StoreKeys}.existing(ctx)
+	if store == nil {
 		return nil
 	}
 	var trust publish.Trust
@@ -70,7 +61,7 @@ func (h *host) planTakeOver(ctx context.Context, p *Plan, url string) error {
 		if err != nil {
 			return err
 		}
-		store, err := h.openStore(ctx, url)
+		store, err := backups{store: url, keys: h.StoreKeys}.open(ctx)
 		if err != nil {
 			return err
 		}
