@@ -165,7 +165,7 @@ func TestASlowWatcherIsNotTakenForAFrozenOne(t *testing.T) {
 }
 
 func TestAWatcherThatDoesNotAnswerIsShown(t *testing.T) {
-	for silence, heard := range map[int64]string{4000: `4\.0 s ago`, -1: "never"} {
+	for silence, heard := range map[int64]string{4000: `4\.0 s ago`, -1: "not since the election"} {
 		s := newShell(t)
 		s.backend.Members[2].LastContactMs = silence
 		says := func(line, want string) {

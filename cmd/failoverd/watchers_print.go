@@ -58,7 +58,7 @@ func heardText(s api.Status, w api.Watcher) string {
 	case w.LastContactMs >= 0:
 		return console.Took(w.LastContactMs) + " ago"
 	case s.PresenceOf(w) == api.PresenceSilent:
-		return "never"
+		return "not since the election"
 	}
 	return ""
 }

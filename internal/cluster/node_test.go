@@ -75,6 +75,24 @@ func TestNewLeaderWhenTheOldOneDies(t *testing.T) {
 	c.hold(back, "before", "after")
 }
 
+func TestLeaderReportsNoContactFromAnEarlierTerm(t *testing.T) {
+	c := newTrio(t, "a", "b", "c")
+	old := c.leader()
+	c.apply(old, "one")
+	for _, f := range c.followers() {
+		c.hold(f, "one")
+		f.stream.mu.Lock()
+		f.stream.contact[old.cfg.Advertise] = time.Now().Add(-7 * time.Minute) // as an earlier election leaves it
+		f.stream.mu.Unlock()
+	}
+	old.stopHard()
+	for _, p := range c.leader().Status().Peers {
+		if p.ID == old.cfg.ID {
+			assert.Zero(t, p.LastContact, "it was heard as the leader after that")
+		}
+	}
+}
+
 func TestAllRestartWithTheirState(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	c.apply(c.leader(), "one")

@@ -31,7 +31,7 @@ type PeerStatus struct {
 	Leader bool   `json:"leader"`
 
 	// LastContact is when this node last heard of the member, zero when it never did or is the member. A
-	// leader hears of everyone, a follower of its leader only.
+	// leader hears of everyone, from its election on; a follower of its leader only.
 	LastContact time.Time `json:"last_contact"`
 	// Refuses says that the member does not store the entries that this node sends as the leader.
 	Refuses bool `json:"refuses"`
@@ -57,7 +57,10 @@ func (n *Node) Status() Status {
 		switch {
 		case p.ID == n.cfg.ID:
 		case state == raft.Leader:
-			status.LastContact, status.Refuses = n.lastContact(p.Addr), n.refusedBy(p.ID)
+			status.Refuses = n.refusedBy(p.ID)
+			if at := n.lastContact(p.Addr); at.After(n.raft.LastContact()) { // else it is from before this node last followed a leader
+				status.LastContact = at
+			}
 		case status.Leader:
 			status.LastContact = n.raft.LastContact()
 		}
