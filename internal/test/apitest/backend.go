@@ -52,11 +52,12 @@ type Backend struct {
 	// Settles makes every server be as the journal has it, whatever See was told.
 	Settles bool
 
-	mu      sync.Mutex
-	state   *journal.State
-	index   uint64
-	changed chan struct{}
-	views   map[string][]topology.View
+	finishing sync.Mutex
+	mu        sync.Mutex
+	state     *journal.State
+	index     uint64
+	changed   chan struct{}
+	views     map[string][]topology.View
 }
 
 // New returns the leader of a cluster of three that knows no product.
@@ -125,6 +126,8 @@ func (b *Backend) Step(product string, text string, ms int64) {
 
 // Finish ends every step that is left of a product's open plan.
 func (b *Backend) Finish(product string) {
+	b.finishing.Lock() // the end of one plan may let a request in, whose plan another goroutine finishes
+	defer b.finishing.Unlock()
 	for n := int64(1); ; n++ {
 		if p, _ := b.Product(product); p.Open == nil {
 			return
