@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/app/serve"
+	"github.com/failoverd/failoverd/internal/host/cause"
 )
 
 // The exit codes. Scripts branch on them, so they keep their meaning.
@@ -85,7 +86,7 @@ func explainError(ctx context.Context, err error) *exitError {
 		return &exitError{code: exitUsage, message: err.Error(),
 			hint: "\"failoverd help\" lists the commands, \"failoverd COMMAND --help\" the flags"}
 	}
-	return &exitError{code: exitFailed, message: err.Error()}
+	return &exitError{code: exitFailed, message: cause.Plain(err).Error()}
 }
 
 func codeOf(code api.Code) int {

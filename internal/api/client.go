@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/host/endpoints"
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
@@ -231,6 +232,7 @@ func transportError(address string, mayHaveChanged bool, err error) error {
 	if op != nil && op.Op == "dial" {
 		err = op.Err // the rest of it repeats the address
 	}
+	err = cause.Plain(err)
 	if !mayHaveChanged {
 		return fmt.Errorf("%w: %s: %w", ErrUnreachable, host, err)
 	}

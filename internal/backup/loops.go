@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -148,7 +149,7 @@ func (s *Service) failed(err error, order uint64) {
 		s.failedFirst = now
 	}
 	s.failures++
-	s.failedAt, s.failing = now, err.Error()
+	s.failedAt, s.failing = now, cause.Plain(err).Error()
 	s.answerLocked(order, err.Error())
 	s.mu.Unlock()
 	if first {

@@ -1,12 +1,12 @@
 package control
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 )
@@ -15,6 +15,7 @@ import (
 func AsError(err error) *api.Error {
 	var wire *api.Error
 	var refusal promote.Refusal
+	err = cause.Plain(err)
 	switch {
 	case errors.As(err, &wire):
 		return wire
@@ -40,10 +41,7 @@ func InternalError(err error) error {
 	if _, is := errors.AsType[*api.Error](err); is {
 		return err
 	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		return &api.Error{Code: api.Internal, Message: "it took too long: " + err.Error()}
-	}
-	return &api.Error{Code: api.Internal, Message: err.Error()}
+	return &api.Error{Code: api.Internal, Message: cause.Plain(err).Error()}
 }
 
 // NoProduct returns the NotFound error for an unknown product. The error's help text lists the known products.

@@ -9,6 +9,7 @@ import (
 	mysqldriver "github.com/go-sql-driver/mysql"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -69,7 +70,7 @@ func (p *Probe) Ping(ctx context.Context) (topology.Contact, error) {
 		defer cancel()
 	}
 	if err := p.turn.Acquire(ctx, 1); err != nil {
-		return conn.ContactOf(err), fmt.Errorf("ping: an earlier ping is still waiting: %w", err)
+		return conn.ContactOf(err), fmt.Errorf("ping: an earlier ping is still waiting: %w", cause.Plain(err))
 	}
 	defer p.turn.Release(1)
 	var err error
@@ -81,7 +82,7 @@ func (p *Probe) Ping(ctx context.Context) (topology.Contact, error) {
 	if err == nil {
 		return topology.Answered, nil
 	}
-	return conn.ContactOf(err), fmt.Errorf("ping: %w", err)
+	return conn.ContactOf(err), fmt.Errorf("ping: %w", cause.Plain(err))
 }
 
 // Lost tells when the server ended the connection of the pings while none was under way.

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
@@ -138,7 +139,7 @@ func (t Target) postBody(ctx context.Context, client *http.Client, body []byte, 
 		if wrapped, ok := errors.AsType[*url.Error](err); ok { // the rest of it is the URL
 			err = wrapped.Err
 		}
-		return "", errors.New(t.redact(err.Error()))
+		return "", errors.New(t.redact(cause.Plain(err).Error()))
 	}
 	defer response.Body.Close()
 	said, _ := io.ReadAll(io.LimitReader(response.Body, answerMost)) // what came of it counts

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -97,7 +98,7 @@ func (m *Controller) step(ctx context.Context, p journal.Product) (done bool, er
 	}
 	note.Ms = took.Milliseconds()
 	if err != nil {
-		err = m.lockedOut(ctx, p, step, err)
+		err = cause.Plain(m.lockedOut(ctx, p, step, err))
 	}
 	switch {
 	case err != nil && step.Lenient:

@@ -15,6 +15,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api/server"
 	"github.com/failoverd/failoverd/internal/cluster"
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -141,7 +142,7 @@ func (p *peers) fetchViews(ctx context.Context, id string, products []string, lo
 	}
 	response, err := p.client.Do(request)
 	if err != nil {
-		return nil, fmt.Errorf("watcher %s: %w", id, err)
+		return nil, fmt.Errorf("watcher %s: %w", id, cause.OfRequest(err))
 	}
 	defer response.Body.Close()
 	body := bufferPool.Get().(*bytes.Buffer)

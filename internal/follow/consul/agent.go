@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
@@ -119,7 +120,7 @@ func (a *agent) call(ctx context.Context, method, path string, in, out any) (sta
 	}
 	response, err := a.client.Do(request)
 	if err != nil {
-		return 0, err
+		return 0, cause.OfRequest(err)
 	}
 	defer response.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))

@@ -21,6 +21,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/failoverd/failoverd/internal/follow/record"
+	"github.com/failoverd/failoverd/internal/host/cause"
 )
 
 const (
@@ -87,9 +88,9 @@ func isBusy(err error) bool {
 func (z *zone) ask(ctx context.Context, request func() error) error {
 	if err := z.pace.Wait(ctx); err != nil {
 		return fmt.Errorf("the target's timeout is over at %d requests a second: %w", requestsPerSecond,
-			cmp.Or(ctx.Err(), context.DeadlineExceeded))
+			cause.Plain(cmp.Or(ctx.Err(), context.DeadlineExceeded)))
 	}
-	err := request()
+	err := cause.OfRequest(request())
 	if isBusy(err) {
 		return fmt.Errorf("%w: %w", record.ErrBusy, err)
 	}

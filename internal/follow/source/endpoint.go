@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/follow/wire"
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/publish"
 )
@@ -92,7 +93,7 @@ func (s *Source) fetch(ctx context.Context, endpoint string, has *publish.Head, 
 	}
 	response, err := s.cfg.Client.Do(request)
 	if err != nil {
-		return nil, err
+		return nil, cause.OfRequest(err)
 	}
 	defer response.Body.Close()
 	switch response.StatusCode {

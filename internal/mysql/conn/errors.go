@@ -14,6 +14,7 @@ import (
 
 	mysqldriver "github.com/go-sql-driver/mysql"
 
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -66,7 +67,7 @@ func WrapError(op string, err error, secrets ...string) error {
 		return nil
 	}
 	if NoAnswer(err) {
-		return fmt.Errorf("%s: %w: %w", op, promote.ErrUnreachable, err)
+		return fmt.Errorf("%s: %w: %w", op, promote.ErrUnreachable, cause.Plain(err))
 	}
 	if ErrorNumber(err) == CodeSyntax && len(secrets) > 0 {
 		return &redactedError{fmt.Sprintf("%s: the server refused the statement's syntax (error %d)", op, CodeSyntax), err}

@@ -22,6 +22,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go"
 
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/object"
 )
 
@@ -276,15 +277,20 @@ func (b *bucket) failed(ctx context.Context, what string, err error) error {
 	if errors.As(err, &api) {
 		code = api.ErrorCode()
 	}
+	unanswered := status == 0 && isNetwork(err)
 	if answer != nil && api != nil {
 		err = &refusal{fmt.Sprintf("%d %s: %s", status, code, strings.TrimSuffix(api.ErrorMessage(), ".")), err}
+	} else {
+		err = cause.OfRequest(err)
 	}
 	switch {
 	case errors.Is(err, context.Canceled) && errors.Is(ctx.Err(), context.Canceled) &&
 		!errors.Is(context.Cause(ctx), context.DeadlineExceeded):
 		return fmt.Errorf("%s: %w", what, context.Canceled)
-	case errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil:
-		return fmt.Errorf("%s: no answer in time: %w", what, errors.Join(object.ErrUnavailable, context.DeadlineExceeded))
+	case ctx.Err() != nil:
+		return fmt.Errorf("%s: %w: %w", what, object.ErrUnavailable, cause.Plain(context.DeadlineExceeded))
+	case errors.Is(err, context.DeadlineExceeded): // one of the SDK's own, as in its search for credentials
+		return fmt.Errorf("%s: %w: %w", what, object.ErrUnavailable, cause.WithText(context.DeadlineExceeded, err.Error()))
 	case status == http.StatusNotModified:
 		return fmt.Errorf("%s: %w", what, object.ErrNotModified)
 	case code == "NoSuchBucket":
@@ -299,8 +305,7 @@ func (b *bucket) failed(ctx context.Context, what string, err error) error {
 		return fmt.Errorf("%s: %w", what, object.ErrConflict)
 	case status == http.StatusNotImplemented:
 		return fmt.Errorf("%s: the store does not know this request: %w", what, err)
-	case status >= 500, code == "RequestTimeout", status == http.StatusTooManyRequests, status == http.StatusRequestTimeout, status == 0 &&
-		isNetwork(err):
+	case status >= 500, code == "RequestTimeout", status == http.StatusTooManyRequests, status == http.StatusRequestTimeout, unanswered:
 		return fmt.Errorf("%s: %w: %w", what, object.ErrUnavailable, err)
 	default:
 		return fmt.Errorf("%s: %w", what, err)

@@ -252,6 +252,8 @@ func TestNoAnswerIsUnavailable(t *testing.T) {
 	_, err := store.Put(t.Context(), "key", []byte("x"), object.Always)
 	require.ErrorIs(t, err, object.ErrUnavailable)
 	assert.Less(t, time.Since(start), 5*time.Second)
+	assert.ErrorIs(t, err, context.DeadlineExceeded)
+	assert.EqualError(t, err, "put key: object store unavailable: no answer in time")
 
 	server := httptest.NewServer(http.NotFoundHandler())
 	server.Close()
@@ -259,6 +261,19 @@ func TestNoAnswerIsUnavailable(t *testing.T) {
 	require.NoError(t, err)
 	_, err = store.Get(t.Context(), "key")
 	require.ErrorIs(t, err, object.ErrUnavailable, "nobody listens")
+	assert.EqualError(t, err, "get key: object store unavailable: "+server.Listener.Addr().String()+": connection refused")
+}
+
+func TestMissingCredentialsAreNamed(t *testing.T) {
+	for _, name := range []string{"ACCESS_KEY_ID", "ACCESS_KEY", "PROFILE", "DEFAULT_PROFILE", "WEB_IDENTITY_TOKEN_FILE",
+		"CONTAINER_CREDENTIALS_RELATIVE_URI", "CONTAINER_CREDENTIALS_FULL_URI"} {
+		t.Setenv("AWS_"+name, "")
+	}
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
+	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true") // no request leaves this machine
+	_, err := serve(t, s3.Options{}, nil).Get(t.Context(), "key")
+	assert.EqualError(t, err, "get key: no AWS credentials were found: not in AWS_ACCESS_KEY_ID, in ~/.aws, or as the role of an EC2 instance")
 }
 
 func TestOpenRefusesBadURLs(t *testing.T) {

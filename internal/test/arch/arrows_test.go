@@ -24,6 +24,7 @@ var arrows = map[string][]string{
 	"host/printable": {},
 	"host/yamlfile":  {"host/duration", "host/printable", "host/textfile"},
 	"host/retry":     {},
+	"host/cause":     {},
 	"host/memo":      {},
 	"trend":          {"topology"},
 	"host/stall":     {},
@@ -148,6 +149,9 @@ func TestArrowsPointDownward(t *testing.T) {
 		ours, _ := s.imports()
 		for _, name := range ours {
 			if name == "internal/host/retry" && !slices.Contains(pure, s.dir()) { // whatever has effects may wait
+				continue
+			}
+			if name == "internal/host/cause" && !slices.Contains(pure, s.dir()) { // and may fail
 				continue
 			}
 			if name == "internal/host/printable" { // whatever handles text may limit it

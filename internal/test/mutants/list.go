@@ -457,8 +457,9 @@ var All = slices.Concat(disks, []Mutant{
 		Kill: []string{"./internal/topology"}},
 	{Name: "connected-is-answered", Breaks: "A stopped process completes TCP connects: only a handshake and an answer are a sign of life.",
 		Edits: []Edit{{"internal/mysql/probe.go",
-			"\treturn conn.ContactOf(err), fmt.Errorf(\"ping: %w\", err)\n",
-			"\tif p.greeting != nil {\n\t\treturn topology.Answered, nil\n\t}\n\treturn conn.ContactOf(err), fmt.Errorf(\"ping: %w\", err)\n"}},
+			"\treturn conn.ContactOf(err), fmt.Errorf(\"ping: %w\", cause.Plain(err))\n",
+			"\tif p.greeting != nil {\n\t\treturn topology.Answered, nil\n\t}\n" +
+				"\treturn conn.ContactOf(err), fmt.Errorf(\"ping: %w\", cause.Plain(err))\n"}},
 		Kill: []string{"./internal/mysql", "-run", "^TestProbeTellsStrangersFromServers$"}},
 	{Name: "published-epoch-goes-back", Breaks: "A product's published epoch only grows.",
 		Edits: []Edit{{"internal/publish/document.go",

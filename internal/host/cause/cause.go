@@ -1,0 +1,91 @@
+// Package cause gives the errors of Go's network packages and of the AWS SDK a text of one line for people. The original error
+// stays behind it, for errors.Is and errors.As.
+package cause
+
+import (
+	"errors"
+	"net"
+	"net/url"
+	"os"
+	"regexp"
+	"strings"
+)
+
+// Plain returns err with plain words for a deadline that has passed. It returns any other error, and nil, as it is.
+func Plain(err error) error {
+	if err == nil || !goDeadline.MatchString(err.Error()) {
+		return err
+	}
+	return WithText(err, goDeadline.ReplaceAllString(err.Error(), "no answer in time"))
+}
+
+var goDeadline = regexp.MustCompile(`context deadline exceeded( \(Client\.Timeout[^)]*\))?`)
+
+// OfRequest returns the error of an HTTP client or of the AWS SDK without the layers that it has passed, such as
+// "10.0.0.9:9000: connection refused". It returns nil for nil.
+func OfRequest(err error) error {
+	if err == nil {
+		return nil
+	}
+	return Plain(WithText(err, requestText(err)))
+}
+
+// operationError and apiError are smithy.OperationError and smithy.APIError. This package does not import the SDK.
+type (
+	operationError interface {
+		error
+		Service() string
+		Unwrap() error
+	}
+	apiError interface {
+		error
+		ErrorCode() string
+		ErrorMessage() string
+	}
+)
+
+// metadataService is the last place where the SDK looks for credentials.
+const metadataService = "ec2imds"
+
+func requestText(err error) string {
+	if operation, ok := errors.AsType[operationError](err); ok {
+		err = operation.Unwrap()
+	}
+	if login, ok := errors.AsType[operationError](err); ok { // the SDK asks another service for credentials first
+		if login.Service() == metadataService {
+			return "no AWS credentials were found: not in AWS_ACCESS_KEY_ID, in ~/.aws, or as the role of an EC2 instance"
+		}
+		return "no AWS credentials from " + login.Service() + ": " + requestText(login)
+	}
+	if answer, ok := errors.AsType[apiError](err); ok {
+		return answer.ErrorCode() + ": " + strings.TrimSuffix(answer.ErrorMessage(), ".")
+	}
+	if request, ok := errors.AsType[*url.Error](err); ok {
+		if address, unreadable := url.Parse(request.URL); unreadable == nil {
+			return address.Host + ": " + networkText(request.Err)
+		}
+	}
+	return strings.ReplaceAll(err.Error(), "\n", "; ")
+}
+
+// networkText leaves out the system call and the addresses. The local port changes, and the same fault should read the same.
+func networkText(err error) string {
+	if call, ok := errors.AsType[*os.SyscallError](err); ok {
+		return call.Err.Error()
+	}
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Timeout() {
+		return "no answer in time"
+	}
+	return err.Error()
+}
+
+// WithText returns an error that reads as text and wraps err.
+func WithText(err error, text string) error { return &reworded{text, err} }
+
+type reworded struct {
+	text string
+	err  error
+}
+
+func (e *reworded) Error() string { return e.text }
+func (e *reworded) Unwrap() error { return e.err }
