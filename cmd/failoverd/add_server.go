@@ -246,7 +246,7 @@ func (c *cli) repairNewcomer(ctx context.Context, a addition) (repaired bool, er
 		return false, nil
 	}
 	remedies[0].Left = nil // the watchers name the rest
-	c.printRemedy(remedies[0])
+	c.printRemarks(remedyRemarks(remedies))
 	if a.dryRun {
 		return false, nil
 	}

@@ -139,7 +139,12 @@ func (c *cli) readInventory(ctx context.Context, path string) ([]byte, error) {
 	return textfile.Read(path)
 }
 
+// printChange prints the findings first, so that the diff stands above the question.
 func (c *cli) printChange(change api.InventoryChange) {
+	if len(change.Findings) > 0 {
+		c.printFindings(change.Findings)
+		c.println()
+	}
 	for line := range strings.Lines(change.Diff) {
 		line = strings.TrimSuffix(line, "\n")
 		look := console.Plain
@@ -159,9 +164,6 @@ func (c *cli) printChange(change api.InventoryChange) {
 	}
 	for _, left := range change.Left {
 		c.say("will be left to you: ", left)
-	}
-	for _, f := range change.Findings {
-		c.printFinding(f)
 	}
 }
 

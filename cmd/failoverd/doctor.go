@@ -2,14 +2,13 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/mysql/doctor"
 )
@@ -62,7 +61,7 @@ when anything still does.`,
 			if output != asTable {
 				err = c.encode(output, findings)
 			} else {
-				c.printFindings(findings, all)
+				c.printExamination(findings, all)
 				c.sayCertificates(cmd.Context(), addr == "")
 			}
 			if err == nil && count(findings, api.LevelError) > 0 {
@@ -129,32 +128,19 @@ func examine(ctx context.Context, addr, path string) ([]api.Finding, error) {
 	return app.Findings("", doctor.Examine(ctx, server, credentials).Findings), nil
 }
 
-// printFindings prints the problems and the statements that repair them.
-func (c *cli) printFindings(found []api.Finding, all bool) {
-	for _, f := range found {
-		if f.Level != api.LevelOK || f.Fix != "" || all {
-			c.printFinding(f)
-		}
-	}
-	servers := map[string]bool{}
+// printExamination prints the problems, the statements that repair them, and a sum. With all it prints the checks that passed too.
+func (c *cli) printExamination(found []api.Finding, all bool) {
+	printed := c.printFindings(slices.DeleteFunc(slices.Clone(found), func(f api.Finding) bool {
+		return f.Level == api.LevelOK && f.Fix == "" && !all
+	}))
+	servers := map[place]bool{}
 	for _, f := range found {
 		if f.Server != "" { // else it is about the whole chain
-			servers[f.Product+" "+f.Server] = true
+			servers[place{f.Product, f.Server}] = true
 		}
 	}
-	c.printf("%s: %s, %s, %d well\n", several(len(servers), "server"),
-		several(count(found, api.LevelError), "error"), several(count(found, api.LevelWarn), "warning"), count(found, api.LevelOK))
-}
-
-func (c *cli) printFinding(f api.Finding) {
-	looks := map[string]console.Style{api.LevelError: console.Bad, api.LevelWarn: console.Warn, api.LevelOK: console.Good}
-	c.printf("%s %s  %s\n", c.paint(looks[f.Level], fmt.Sprintf("%-5s", f.Level)), c.paint(console.Bold, where(f.Product, f.Server)), f.Check)
-	c.say("      ", f.Text)
-	if f.Fix != "" && f.Level == api.LevelOK {
-		c.say("      ", "advice: "+f.Fix)
-	} else if f.Fix != "" { // never wrapped, for it is to be copied
-		c.printf("      repair: %s\n", f.Fix)
-	}
+	c.printf("%s: %s, %s; %s passed\n", several(len(servers), "server"), several(printed[api.LevelError], "error"),
+		several(printed[api.LevelWarn], "warning"), several(count(found, api.LevelOK), "check"))
 }
 
 func count(findings []api.Finding, level string) int {
@@ -195,7 +181,7 @@ to standard error. It changes nothing: apply the inventory to take the chain in.
 			}
 			toErr := *c
 			toErr.out, toErr.outTerminal = c.err, false
-			toErr.printFindings(reply.Findings, false)
+			toErr.printExamination(reply.Findings, false)
 			return nil
 		},
 	}

@@ -51,9 +51,7 @@ func (c *cli) fix(ctx context.Context, f fixing) error {
 		}
 	}
 	remedies, fixes := doctor.PlanRemedies(ctx, chains, credentials)
-	for _, r := range remedies {
-		c.printRemedy(r)
-	}
+	c.printRemarks(remedyRemarks(remedies))
 	if fixes == 0 || f.dryRun {
 		return c.concludeFix(remedies, several(fixes, "setting")+" to change")
 	}
@@ -102,28 +100,31 @@ func (c *cli) chainsToFix(ctx context.Context, f fixing) ([]topology.Chain, erro
 	return chains, nil
 }
 
-func (c *cli) printRemedy(r doctor.Remedy) {
-	for _, f := range r.Fixes {
-		c.printf("%s %s  %s\n", c.paint(console.Good, "fix  "), c.paint(console.Bold, where(r.Chain.Product, f.Server.Name)), f.Requirement)
-		c.say("      ", f.Before)
-		for _, statement := range f.Statements { // never wrapped, for they may be copied
-			c.printf("      run: %s\n", strings.Join(strings.Fields(statement), " "))
+// remedyRemarks are the changes that will be made, and the findings that are left to a person.
+func remedyRemarks(remedies []doctor.Remedy) (remarks []remark) {
+	for _, r := range remedies {
+		for _, f := range r.Fixes {
+			lines := []remarkLine{{text: f.Before}}
+			for _, statement := range f.Statements {
+				lines = append(lines, remarkLine{label: "run", text: strings.Join(strings.Fields(statement), " "), copied: true})
+			}
+			lines = append(lines, remarkLine{label: "note", text: f.Note})
+			remarks = append(remarks, remark{place{r.Chain.Product, f.Server.Name}, levelFix, f.Requirement, lines})
 		}
-		if f.Note != "" {
-			c.say("      note: ", f.Note)
+		for _, left := range r.Left {
+			one := remarkOf(app.Findings(r.Chain.Product, []doctor.Finding{left.Finding})[0])
+			one.lines = append(one.lines, remarkLine{label: "left to you", text: left.Reason})
+			remarks = append(remarks, one)
 		}
 	}
-	for _, left := range r.Left {
-		c.printFinding(app.Findings(r.Chain.Product, []doctor.Finding{left.Finding})[0])
-		c.say("      left to you: ", left.Reason)
-	}
+	return remarks
 }
 
 // applyRemedy makes the changes one by one, and goes on after one that failed.
 func (c *cli) applyRemedy(ctx context.Context, r doctor.Remedy, credentials mysql.Credentials) (changed int) {
 	for _, f := range r.Fixes {
 		after, err := f.Apply(ctx, credentials)
-		name := c.paint(console.Bold, where(r.Chain.Product, f.Server.Name))
+		name := c.paint(console.Bold, placesText([]place{{r.Chain.Product, f.Server.Name}}))
 		if err != nil {
 			c.printf("%s %s  %s\n", c.paint(console.Bad, "failed"), name, f.Requirement)
 			c.say("      ", err.Error())
@@ -143,14 +144,6 @@ func (c *cli) concludeFix(remedies []doctor.Remedy, did string) error {
 		return &exitError{code: exitFailed}
 	}
 	return nil
-}
-
-// where names a server, with its product if that is known.
-func where(product, server string) string {
-	if product == "" {
-		return server
-	}
-	return product + " " + server
 }
 
 func serverAt(addr string) (topology.Server, error) {

@@ -141,5 +141,5 @@ func joins(t *testing.T, s *stage.Stage, root *sql.DB) {
 		return err == nil && there
 	}, 3*time.Minute, 100*time.Millisecond, "it replicates")
 	_, out, _ := e2e.Command(t, s, "doctor", s.Product)
-	assert.NotRegexp(t, `error +shop db5`, out, "it has all that a server of a chain needs")
+	assert.NotRegexp(t, `(?m)^error .*\bdb5\b`, out, "it has all that a server of a chain needs")
 }

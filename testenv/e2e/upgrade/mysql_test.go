@@ -32,7 +32,7 @@ func TestMajorUpgradeHasAWayBack(t *testing.T) {
 
 	u.stage("doctor warns of native passwords")
 	u.atMaster("CREATE USER legacy@'%' IDENTIFIED WITH mysql_native_password BY 'secret'")
-	assert.Regexp(t, `native-password[^\n]*\s+legacy@%`, u.doctor())
+	assert.Regexp(t, `native-password[^\n]*\s+(at [^:]+: )?legacy@%`, u.doctor())
 
 	u.stage("a server that locks an account out is no heir")
 	u.upgrade("db2")

@@ -1,0 +1,152 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
+)
+
+// remark is what doctor says of one check at one server.
+type remark struct {
+	at           place
+	level, check string
+	lines        []remarkLine
+}
+
+// place is a server, or a whole product if server is empty.
+type place struct{ product, server string }
+
+// remarkLine is a line below a remark's heading.
+type remarkLine struct {
+	label, text string
+	// copied is for a statement, which is never wrapped.
+	copied bool
+}
+
+// levelFix is the level of a change that "doctor --fix" will make.
+const levelFix = "fix"
+
+// remarkLevels are in the order of printing.
+var remarkLevels = []string{levelFix, api.LevelError, api.LevelWarn, api.LevelOK}
+
+var remarkStyles = map[string]console.Style{levelFix: console.Good, api.LevelError: console.Bad, api.LevelWarn: console.Warn,
+	api.LevelOK: console.Good}
+
+func remarkOf(f api.Finding) remark {
+	found, why := f.Text, ""
+	if rest, ok := strings.CutPrefix(f.Text, f.Found+": "); ok { // what was found may differ by server, and the reason seldom does
+		found, why = f.Found, rest
+	}
+	fix := remarkLine{label: "repair", text: f.Fix, copied: true}
+	if f.Level == api.LevelOK {
+		fix = remarkLine{label: "advice", text: f.Fix}
+	}
+	return remark{place{f.Product, f.Server}, f.Level, f.Check, []remarkLine{{text: found}, {label: "why", text: why}, fix}}
+}
+
+// printFindings prints each finding once, with its servers, and returns how many it printed of each level.
+func (c *cli) printFindings(found []api.Finding) map[string]int {
+	var remarks []remark
+	for _, f := range found {
+		remarks = append(remarks, remarkOf(f))
+	}
+	return c.printRemarks(remarks)
+}
+
+// printRemarks prints the remarks of one level and check under one heading, and returns the number of headings by level.
+func (c *cli) printRemarks(remarks []remark) map[string]int {
+	printed := map[string]int{}
+	slices.SortStableFunc(remarks, func(a, b remark) int {
+		return cmp.Compare(slices.Index(remarkLevels, a.level), slices.Index(remarkLevels, b.level))
+	})
+	for _, alike := range groupBy(remarks, func(r remark) string { return r.level + " " + r.check }) {
+		c.printAlike(alike)
+		printed[alike[0].level]++
+	}
+	return printed
+}
+
+// printAlike prints each line of the remarks once. A line that is not true of all their servers names its own.
+func (c *cli) printAlike(alike []remark) {
+	const indent = "      "
+	type lineAt struct {
+		remarkLine
+		position int
+		at       place
+	}
+	var places []place
+	var lines []lineAt
+	for _, r := range alike {
+		places = append(places, r.at)
+		for i, line := range r.lines {
+			if line.text != "" {
+				lines = append(lines, lineAt{line, i, r.at})
+			}
+		}
+	}
+	level, all := alike[0].level, placesText(places)
+	heading := all
+	if products := len(groupBy(places, func(p place) string { return p.product })); products > 1 {
+		heading = several(products, "product")
+	}
+	c.printf("%s %s  %s\n", c.paint(remarkStyles[level], fmt.Sprintf("%-5s", level)), c.paint(console.Bold, heading), alike[0].check)
+	if heading != all {
+		c.say(indent+"at: ", all)
+	}
+	slices.SortStableFunc(lines, func(a, b lineAt) int { return cmp.Compare(a.position, b.position) })
+	for _, same := range groupBy(lines, func(l lineAt) remarkLine { return l.remarkLine }) {
+		line := same[0]
+		var own []place
+		for _, l := range same {
+			own = append(own, l.at)
+		}
+		if placesText(own) != all {
+			if heading == all { // it has the product
+				for i := range own {
+					own[i] = place{server: cmp.Or(own[i].server, own[i].product)}
+				}
+			}
+			line.label = strings.TrimSpace(line.label + " at " + placesText(own))
+		}
+		if line.label != "" {
+			line.label += ": "
+		}
+		if line.copied {
+			c.println(indent + line.label + line.text)
+		} else {
+			c.say(indent, line.label+line.text)
+		}
+	}
+}
+
+// placesText names servers after their products, such as "shop db1, db2; wiki db1".
+func placesText(places []place) string {
+	var products []string
+	for _, ofProduct := range groupBy(places, func(p place) string { return p.product }) {
+		var servers []string
+		for _, p := range ofProduct {
+			if p.server != "" && !slices.Contains(servers, p.server) {
+				servers = append(servers, p.server)
+			}
+		}
+		products = append(products, strings.TrimSpace(ofProduct[0].product+" "+strings.Join(servers, ", ")))
+	}
+	return strings.Join(products, "; ")
+}
+
+// groupBy returns the items that have the same key, in the order in which the keys first appear.
+func groupBy[T any, K comparable](items []T, keyOf func(T) K) (groups [][]T) {
+	index := map[K]int{}
+	for _, item := range items {
+		key := keyOf(item)
+		if _, seen := index[key]; !seen {
+			index[key], groups = len(groups), append(groups, nil)
+		}
+		groups[index[key]] = append(groups[index[key]], item)
+	}
+	return groups
+}
