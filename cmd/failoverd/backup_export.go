@@ -55,7 +55,7 @@ A physical base backup cannot be exported: a logical snapshot is taken instead.`
 	f := cmd.Flags()
 	f.StringVar(&e.dir, "to", "", "the `directory` for the files, new or empty")
 	f.StringVar(&r.id, "snapshot", "", "this snapshot, given by its `name` or the beginning of it, without the log unless a point is given")
-	f.StringVar(&r.toTime, "to-time", "", "end the log at this `time`, such as 2026-11-28T19:04:59Z or 19:04:59 (UTC, today)")
+	f.StringVar(&r.toTime, "to-time", "", "end the log at this `time`: "+momentHelp)
 	f.StringVar(&r.toGTID, "to-gtid", "", "end the log once it has this GTID `set`")
 	f.StringVar(&r.before, "before", "", "end the log before the transaction with this `GTID`")
 	f.Uint64Var(&r.timeline, "timeline", 0, "follow the timeline with this `number`, not the current one")
@@ -125,7 +125,7 @@ func (c *cli) exportBackup(ctx context.Context, product string, e exportFlags) e
 		}
 	}
 	if e.point.output == asTable {
-		c.sayPlan(choice)
+		c.sayPlan(choice, e.point.until)
 	}
 	done := exportOutput{Snapshot: m.ID, Store: choice.From.Name, Timeline: choice.Timeline.Number, Point: m.Point, Warnings: m.Warnings,
 		Directory: e.dir}

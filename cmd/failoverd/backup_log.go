@@ -73,9 +73,9 @@ Passwords, hashes and the values of rows are never printed.`,
 	formatFlag(cmd, &l.output)
 	l.from.flags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&l.sinceText, "since", "", "from this `time`, such as 2026-11-28T14:00:00Z or 14:00 (UTC, today)")
-	f.StringVar(&l.untilText, "until", "", "up to this `time`")
-	f.StringVar(&l.aroundText, "around", "", "from 5 minutes before this `time` to 5 minutes after it")
+	f.StringVar(&l.sinceText, "since", "", "from this `time`: "+momentHelp)
+	f.StringVar(&l.untilText, "until", "", "up to this `time`, written as for --since (UTC)")
+	f.StringVar(&l.aroundText, "around", "", "from 5 minutes before this `time` to 5 minutes after it, written as for --since (UTC)")
 	f.StringSliceVar(&l.tables, "table", nil, "only changes of this table, `database.table`; can be repeated")
 	f.StringSliceVar(&l.filter.Databases, "database", nil, "only changes in the database of this `name`; can be repeated")
 	f.StringSliceVar(&l.kinds, "kind", nil, "only these `kinds`: "+strings.Join(search.KindWords(), ", "))
@@ -98,8 +98,7 @@ func (l *logFlags) parse(now time.Time) (err error) {
 			continue
 		}
 		if *t.to, err = moment(t.text, now); err != nil {
-			return fmt.Errorf("%s %q is not a time such as 2026-11-28T14:03:00Z, 2026-11-28T15:03:00+01:00, or 14:03 for today in UTC",
-				t.flag, t.text)
+			return fmt.Errorf("%s %w", t.flag, err)
 		}
 	}
 	if !l.around.IsZero() {

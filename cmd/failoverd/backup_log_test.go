@@ -22,12 +22,12 @@ func TestLogAndExportRefuseBadInput(t *testing.T) {
 	for line, want := range map[string]string{
 		"log shop --around noon":                         `--around "noon" is not a time`,
 		"log shop --since 14:00 --until 13:00":           "is before --since",
-		"log shop --around 14:00 --since 13:00":          "none of the others can be",
+		"log shop --around 14:00 --since 13:00":          "--around and --since cannot be given together",
 		"log shop --kind select":                         "is not one of insert",
 		"log shop --table orders":                        "is not database.table",
 		"log shop --min-rows -1":                         "is below 0",
 		"log shop --timeline 7":                          "timeline",
-		"export shop":                                    `"to" not set`,
+		"export shop":                                    "--to is missing",
 		"export shop --to x --table a.b --to-time 14:00": "as a snapshot has them",
 	} {
 		code, _, errs := s.run("backup " + line + " --store file://" + t.TempDir())
@@ -64,7 +64,7 @@ func TestTheLogOfAReleaseIsListedInEveryFormat(t *testing.T) {
 		assert.Equal(t, filter == "", documents[0].Matched > 0)
 	}
 	_, out, _ := s.run(command + " --around 2020-01-01T15:03:00+01:00")
-	assert.Contains(t, out, "from 2020-01-01 13:58:00Z to 2020-01-01 14:08:00Z: 0 of 0")
+	assert.Contains(t, out, "from 2020-01-01 13:58:00 UTC to 2020-01-01 14:08:00 UTC: 0 of 0")
 	assert.Contains(t, out, "begins at 2026-12-25")
 }
 

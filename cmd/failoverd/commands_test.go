@@ -14,14 +14,18 @@ import (
 	"github.com/failoverd/failoverd/internal/host/duration"
 )
 
-func TestTheTopLevelHelpFitsOneScreen(t *testing.T) {
+func TestHelpSaysWhatEachCommandDoes(t *testing.T) {
 	s := newShell(t)
 	_, overview, _ := s.run("help")
 	golden(t, "help", overview)
 	lines := strings.Split(strings.TrimSuffix(overview, "\n"), "\n")
-	assert.LessOrEqual(t, len(lines), 24)
+	for _, cmd := range newRootCommand(&cli{}).Commands() {
+		if cmd.GroupID != "" {
+			assert.Contains(t, strings.Join(strings.Fields(overview), " "), cmd.Name()+" "+cmd.Short)
+		}
+	}
 	for _, line := range lines {
-		assert.LessOrEqual(t, utf8.RuneCountInString(line), 80, line)
+		assert.LessOrEqual(t, utf8.RuneCountInString(line), pageWidth, line)
 	}
 	for _, line := range []string{"", "--help", "-h"} {
 		code, out, _ := s.run(line)
@@ -102,6 +106,13 @@ func TestTyposGetASuggestion(t *testing.T) {
 		"server rebiuld shop -y":   `did you mean "failoverd server rebuild"?`,
 		"watchers remvoe w3":       `did you mean "failoverd watchers remove"?`,
 		"watchers join w4":         `did you mean "failoverd watchers add"?`,
+		"server remove shop db3":   `hint: did you mean "failoverd host remove" or "failoverd apply"?`,
+		"server ls":                `hint: did you mean "failoverd topology" or "failoverd host ls"?`,
+		"backup remove":            `hint: did you mean "failoverd backup prune"?`,
+		"host rm db3":              `hint: did you mean "failoverd host remove"?`,
+		"tls remove":               `hint: did you mean "failoverd tls revoke"?`,
+		"key remove":               `hint: "failoverd key --help" lists the commands`,
+		"key ls":                   `hint: "failoverd key --help" lists the commands`,
 		"help tls renwe":           `did you mean "failoverd tls renew"?`,
 		"completion bsh":           `"failoverd completion bash"`,
 		"server xyzzy":             `hint: "failoverd server --help" lists the commands`,
@@ -111,6 +122,37 @@ func TestTyposGetASuggestion(t *testing.T) {
 		assert.Equal(t, exitUsage, code, line)
 		assert.Empty(t, out, line)
 		assert.Contains(t, errs, want, line)
+	}
+}
+
+func TestWrongUsageNamesWhatIsMissingOrTooMuch(t *testing.T) {
+	s := newShell(t)
+	for line, want := range map[string]string{
+		"explain":                          "PRODUCT is missing",
+		"server rebuild":                   "PRODUCT and SERVER are missing",
+		"server add shop db5":              "HOST[:PORT] is missing",
+		"tls show":                         "FILE is missing",
+		"explain shop db1":                 `unexpected argument "db1"`,
+		"inventory shop":                   `unexpected argument "shop"`,
+		"pause shop":                       "--reason is missing",
+		"tls cert":                         "--name and --role are missing",
+		"backup restore shop":              "give --into or --new",
+		"switchover shop --at 2h --cancel": "--at and --cancel cannot be given together",
+	} {
+		code, _, errs := s.run(line)
+		assert.Equal(t, exitUsage, code, line)
+		assert.Contains(t, errs, "failoverd: "+want+"\nhint: usage: failoverd ", line)
+	}
+}
+
+func TestSuggestionsNameCommandsThatExist(t *testing.T) {
+	root := newRootCommand(&cli{})
+	for _, commands := range doneElsewhere {
+		for _, line := range commands {
+			_, rest, err := root.Find(strings.Fields(line))
+			assert.NoError(t, err, line)
+			assert.Empty(t, rest, line)
+		}
 	}
 }
 

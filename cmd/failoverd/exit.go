@@ -103,14 +103,7 @@ func codeOf(code api.Code) int {
 	return exitFailed
 }
 
-// isCobraUsage knows cobra's own complaints, which have no type.
+// isCobraUsage knows the complaints of cobra's own commands for completion, which have no type.
 func isCobraUsage(err error) bool {
-	for _, start := range []string{"unknown command", "unknown flag", "unknown shorthand", "required flag", "flag needs an argument",
-		"invalid argument",
-		"accepts ", "requires at least", "if any flags in the group", "at least one of the flags"} {
-		if strings.HasPrefix(err.Error(), start) {
-			return true
-		}
-	}
-	return false
+	return strings.HasPrefix(err.Error(), "unknown command") || strings.HasPrefix(err.Error(), "requires at least")
 }

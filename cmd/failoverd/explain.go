@@ -138,9 +138,9 @@ func (c *cli) printViews(views []topology.View) {
 		}
 		t.row(row...)
 	}
-	ages := []cell{{"age", console.Dim}}
+	ages := []cell{{"as of", console.Dim}}
 	for _, v := range views {
-		ages = append(ages, cell{v.Age.Std().Round(time.Millisecond).String(), console.Dim})
+		ages = append(ages, cell{console.Took(v.Age.Std().Milliseconds()) + " ago", console.Dim})
 	}
 	t.row(ages...)
 	c.printTable(t)

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// setHelp makes the top-level help an overview that fits one screen. "help --all" prints the long form.
+// setHelp makes the top-level help an overview of the commands. "help --all" prints the long form.
 func setHelp(root *cobra.Command) {
 	long := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
@@ -45,26 +45,20 @@ func setHelp(root *cobra.Command) {
 	root.SetHelpCommand(help)
 }
 
-// printOverview prints the names of the commands, a line for each heading.
+// printOverview prints a line on what each command does, and the names of its subcommands.
 func printOverview(out io.Writer, root *cobra.Command) {
-	fmt.Fprintf(out, "failoverd: %s\n\nUsage: failoverd COMMAND [flags]\n\n", root.Short)
+	fmt.Fprintf(out, "failoverd: %s\n\nUsage: failoverd COMMAND [flags]\n", root.Short)
 	for _, section := range root.Groups() {
-		var commands []*cobra.Command
-		var names []string
+		fmt.Fprintf(out, "\n%s\n", section.Title)
 		for _, cmd := range root.Commands() {
-			if cmd.GroupID == section.ID {
-				commands, names = append(commands, cmd), append(names, cmd.Name())
+			if cmd.GroupID != section.ID {
+				continue
+			}
+			fmt.Fprintf(out, "  %-16s %s\n", cmd.Name(), cmd.Short)
+			if names := subcommandNames(cmd); len(names) > 1 {
+				fmt.Fprintf(out, "  %-16s   %s\n", "", strings.Join(names, ", "))
 			}
 		}
-		line := strings.Join(names, ", ")
-		if len(commands) == 1 && commands[0].HasSubCommands() { // a group that has a heading to itself has room for its subcommands
-			line += " [" + strings.Join(subcommandNames(commands[0]), "|") + "]"
-			if room := 80 - 12; len(line) > room { // the rest goes below the first subcommand
-				cut := strings.LastIndexByte(line[:room], '|') + 1
-				line = line[:cut] + "\n" + strings.Repeat(" ", 12+len(names[0])+2) + line[cut:]
-			}
-		}
-		fmt.Fprintf(out, "  %-10s%s\n", section.Title, line)
 	}
 	fmt.Fprint(out, `
 Examples:
@@ -75,7 +69,7 @@ Examples:
 
 More:
   failoverd COMMAND --help              a command's flags and examples
-  failoverd help --all                  all commands, how to connect, exit codes
+  failoverd help --all                  how to connect, and the exit codes
   failoverd --version
 `)
 }

@@ -17,8 +17,10 @@ type since struct {
 	at   time.Time
 }
 
+const sinceHelp = "2h for two hours ago, 2026-11-28, " + momentHelp
+
 func (s *since) flag(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&s.text, "since", "", "all entries from this `time` on: 2h ago as 2h, 14:00 (UTC, today), 2026-11-28, or RFC 3339")
+	cmd.Flags().StringVar(&s.text, "since", "", "all entries from this `time` on: "+sinceHelp)
 }
 
 // parse reads the flag. With it the number of entries n has no limit, unless --number was given too.
@@ -33,7 +35,7 @@ func (s *since) parse(cmd *cobra.Command, now time.Time, n *int) error {
 		s.at = now.Add(-length)
 	} else if s.at, err = time.Parse(time.DateOnly, s.text); err != nil {
 		if s.at, err = moment(s.text, now); err != nil {
-			return usagef("--since %q is not a time such as 2h, 14:00 (UTC, today), 2026-11-28 or 2026-11-28T14:00:00Z", s.text)
+			return usagef("--since %q is not a time such as %s", s.text, sinceHelp)
 		}
 	}
 	if s.at.After(now) {
@@ -42,11 +44,15 @@ func (s *since) parse(cmd *cobra.Command, now time.Time, n *int) error {
 	return nil
 }
 
-// entriesSince returns the entries from the flag's time on, and says so if there are none.
+// entriesSince returns the entries from the flag's time on, and says how that time was read.
 func (c *cli) entriesSince(s since, entries []journal.Entry) []journal.Entry {
 	entries = slices.DeleteFunc(entries, func(e journal.Entry) bool { return e.At.Before(s.at) })
-	if len(entries) == 0 && !s.at.IsZero() {
-		fmt.Fprintf(c.err, "the history has no entry since %s\n", at(s.at))
+	switch {
+	case s.at.IsZero():
+	case len(entries) == 0:
+		fmt.Fprintf(c.err, "the history has no entry since %s\n", c.when(s.at))
+	case !c.forPrograms:
+		fmt.Fprintf(c.err, "the history since %s:\n", c.when(s.at))
 	}
 	return entries
 }

@@ -22,6 +22,8 @@ func TestHistorySince(t *testing.T) {
 		assert.Equal(t, exitDone, code, errs)
 		assert.Equal(t, want, [2]int{strings.Count(out, "early"), strings.Count(out, "late")}, since)
 	}
+	_, _, errs := s.run("history --since 20:00")
+	assert.Equal(t, "the history since 2026-11-23 20:00:00 UTC:\n", errs)
 	for since, want := range map[string]string{"yesterday": "is not a time such as", "23:00": "is in the future"} {
 		code, _, errs := s.run("history --since " + since)
 		assert.Equal(t, exitUsage, code)

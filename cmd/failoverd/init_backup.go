@@ -35,7 +35,7 @@ func (b *firstBackup) flags(cmd *cobra.Command) {
 	f.BoolVar(&b.chosen, "from-backup", false, "restore the product into this host's empty MySQL server, and take the store over")
 	f.StringVar(&b.store, "backup-store", "", "with --from-backup: the `URL` of the store with the backups (default: --store)")
 	f.StringVar(&b.from.identity, "identity", "", "with --from-backup: the `file` with the age identity of encrypted backups")
-	f.StringVar(&b.toTime, "to-time", "", "with --from-backup: stop before changes that were committed after this `time`")
+	f.StringVar(&b.toTime, "to-time", "", "with --from-backup: stop before changes that were committed after this `time`: "+momentHelp)
 	f.StringVar(&b.before, "before", "", "with --from-backup: stop before the transaction with this `GTID`")
 	f.Uint64Var(&b.timeline, "timeline", 0, "with --from-backup: follow the timeline with this `number` (default: the current one)")
 	f.StringVar(&b.id, "snapshot", "", "with --from-backup: the snapshot of this `name`, without later changes unless --to-time asks")
@@ -77,7 +77,11 @@ func (b *firstBackup) Describe(ctx context.Context) (string, error) {
 	if err := b.checkSilent(ctx, repository); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s as of %s, from snapshot %s", b.product, at(endOf(choice)), choice.Manifest.ID), nil
+	text := fmt.Sprintf("%s as of %s, from snapshot %s", b.product, at(endOf(choice)), choice.Manifest.ID)
+	if !b.until.IsZero() {
+		text += ", for --to-time " + b.when(b.until)
+	}
+	return text, nil
 }
 
 // Policy returns the product's policy as the dump service stored it.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -173,9 +172,6 @@ func (c *cli) wrap(line, hang, sentence string) {
 }
 
 func (c *cli) sayf(indent, format string, args ...any) { c.say(indent, fmt.Sprintf(format, args...)) }
-
-// at writes a time; all of failoverd's are UTC.
-func at(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 
 // several is "1 error" or "2 errors".
 func several(n int, what string) string {

@@ -109,7 +109,7 @@ func (c *cli) panelSessions(ctx context.Context, client *api.Client, output form
 		if s.IssuedBy != "" {
 			way += " from " + s.IssuedBy
 		}
-		c.printf("%s  %s, %s of %s, by %s, until %s\n", s.ID, s.Name, s.Role, products, way, s.Until.Local().Format("2006-01-02 15:04"))
+		c.printf("%s  %s, %s of %s, by %s, until %s\n", s.ID, s.Name, s.Role, products, way, at(s.Until))
 	}
 	return nil
 }

@@ -154,7 +154,7 @@ func (c *cli) printRestorePlan(ctx context.Context, product string, to api.CopyI
 	}
 	aside := c.beside(r.output)
 	aside.printf("this would be restored into %s (%s), if it is empty:\n", to.Server, to.Addr)
-	aside.sayPlan(choice)
+	aside.sayPlan(choice, r.until)
 	aside.println("dry run: nothing was changed")
 	return nil
 }

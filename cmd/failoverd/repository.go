@@ -80,8 +80,8 @@ func (c *cli) repositoryOf(ctx context.Context, d repositoryFlags, product strin
 		return repository, nil, err
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil, &exitError{code: exitUsage, message: err.Error(), cause: err,
-			hint: "run the command on the dump server; \"backup ls\" also works on an enrolled watcher. Elsewhere, " +
-				"--config names a dump service's configuration, --store s3://BUCKET/PREFIX or file:///DIR a store"}
+			hint: "run the command on the dump server, or give --config FILE, or --store s3://BUCKET/PREFIX or file:///DIR. " +
+				"\"backup ls\" also works on an enrolled watcher. \"failoverd status " + product + "\" says what a restore can reach"}
 	case err != nil:
 		return nil, nil, usageError(err)
 	case cfg.Product != product:

@@ -58,8 +58,7 @@ snapshot.
 	f.StringVar(&r.dir, "new", "", "the `directory` of a new server")
 	f.StringVar(&r.id, "snapshot", "",
 		"this snapshot, given by its `name` or the beginning of it, without later changes unless --to-time or --to-gtid asks for them")
-	f.StringVar(&r.toTime, "to-time", "",
-		"stop before changes that were committed after this `time`, such as 2026-11-28T19:04:59Z or 19:04:59 (UTC, today)")
+	f.StringVar(&r.toTime, "to-time", "", "stop before changes that were committed after this `time`: "+momentHelp)
 	f.StringVar(&r.toGTID, "to-gtid", "", "stop once it holds this GTID `set`")
 	f.StringVar(&r.before, "before", "", "stop before the transaction with this `GTID`")
 	f.Uint64Var(&r.timeline, "timeline", 0, "follow the timeline with this `number`, not the current one; \"backup ls\" lists them")

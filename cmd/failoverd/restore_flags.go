@@ -55,7 +55,7 @@ func (r *restoreFlags) parse() (err error) {
 	}
 	if r.toTime != "" {
 		if r.until, err = moment(r.toTime, time.Now()); err != nil {
-			return err
+			return fmt.Errorf("--to-time %w", err)
 		}
 	}
 	if r.toGTID != "" {
@@ -78,26 +78,6 @@ func (r *restoreFlags) parse() (err error) {
 		return err
 	}
 	return r.checkMethod()
-}
-
-// moment reads a time: RFC 3339, or a time of the present day in UTC. A date without a time zone is refused.
-func moment(text string, now time.Time) (time.Time, error) {
-	if at, err := time.Parse(time.RFC3339Nano, text); err == nil {
-		return at, nil
-	}
-	for _, form := range []string{"2006-01-02 15:04:05Z", "2006-01-02T15:04:05.999Z"} {
-		if at, err := time.Parse(form, text); err == nil {
-			return at, nil
-		}
-	}
-	for _, form := range []string{"15:04:05.999", "15:04"} {
-		if at, err := time.Parse(form, text); err == nil {
-			day := now.UTC().Truncate(24 * time.Hour)
-			return day.Add(time.Duration(at.Hour())*time.Hour + time.Duration(at.Minute())*time.Minute + time.Duration(at.Second())*time.Second +
-				time.Duration(at.Nanosecond())), nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("--to-time %q is not a time such as 2026-11-28T19:04:59Z, or 19:04:59 for today in UTC", text)
 }
 
 // wanted returns the snapshot and the point in time that the flags ask for.

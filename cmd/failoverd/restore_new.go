@@ -48,7 +48,7 @@ func (c *cli) runPlan(ctx context.Context, plan *restore.Plan, r restoreFlags, d
 			c.sayf("", "restoring from a %s: %s", kindText(plan.Manifest), plan.Why)
 		}
 		if r.output == asTable {
-			c.sayPlan(plan.Choice)
+			c.sayPlan(plan.Choice, r.until)
 			if !r.part.Empty() && plan.History == nil {
 				c.say("  note: ", "changes after the snapshot are not restored; --to-time or --before GTID restores them up to a point")
 			}

@@ -23,8 +23,11 @@ type restoreOutput struct {
 	Server string `json:"server"` // host:port, or the directory
 }
 
-// sayPlan says what will be done, before it is.
-func (c *cli) sayPlan(choice restore.Choice) {
+// sayPlan says what will be done, before it is. until is the time of --to-time, zero without it.
+func (c *cli) sayPlan(choice restore.Choice, until time.Time) {
+	if !until.IsZero() {
+		c.println("--to-time is " + c.when(until))
+	}
 	m, h := choice.Manifest, choice.History
 	c.printf("snapshot %s from store %s: %s, %s, as of %s\n", c.paint(console.Bold, m.ID), choice.From.Name, holdsText(m),
 		console.Size(m.Totals.Bytes), at(m.Point))

@@ -15,7 +15,8 @@ func TestMomentsNameTheirZoneOrAreOfToday(t *testing.T) {
 	for text, want := range map[string]time.Time{
 		"2026-11-28T19:04:59Z":      time.Date(2026, 11, 28, 19, 4, 59, 0, time.UTC),
 		"2026-11-28T21:04:59+02:00": time.Date(2026, 11, 28, 19, 4, 59, 0, time.UTC),
-		"2026-11-28 19:04:59Z":      time.Date(2026, 11, 28, 19, 4, 59, 0, time.UTC), // as status and history print it
+		"2026-11-28 19:04:59Z":      time.Date(2026, 11, 28, 19, 4, 59, 0, time.UTC), // as 0.3.0 printed it
+		"2026-11-28 19:04:59 UTC":   time.Date(2026, 11, 28, 19, 4, 59, 0, time.UTC), // as status and history print it
 		"15:04:05":                  time.Date(2026, 11, 28, 15, 4, 5, 0, time.UTC),
 		"15:04:05.25":               time.Date(2026, 11, 28, 15, 4, 5, 250_000_000, time.UTC),
 	} {
@@ -51,8 +52,8 @@ func TestCopiesThatAreNotThereAreExplained(t *testing.T) {
 		{"backup show shop " + empty, exitUsage, "", []string{"shop has none yet", "\"failoverd backup ls shop\" lists them"}},
 		{"backup verify shop 2026 " + empty, exitUsage, "", []string{`none of the name "2026"`}},
 		{"backup drill shop " + empty, exitUsage, "", []string{"shop has none yet"}},
-		{"backup restore shop " + empty, exitUsage, "", []string{"into new"}},
-		{"backup restore shop --new /nowhere --into h:1 " + empty, exitUsage, "", []string{"into new"}},
+		{"backup restore shop " + empty, exitUsage, "", []string{"--into or --new"}},
+		{"backup restore shop --new /nowhere --into h:1 " + empty, exitUsage, "", []string{"--into and --new"}},
 		{"backup restore shop --into nowhere " + empty, exitUsage, "", []string{"is not host:port"}},
 		{"backup restore shop --new /nowhere --to-time noon " + empty, exitUsage, "", []string{"is not a time such as"}},
 		{"backup restore shop --new /nowhere --to-gtid x " + empty, exitUsage, "", []string{"--to-gtid"}},
@@ -61,7 +62,7 @@ func TestCopiesThatAreNotThereAreExplained(t *testing.T) {
 		{"backup restore shop --new /nowhere --table a.b --database c --as d " + empty, exitUsage, "", []string{"--as names one copy"}},
 		{"backup restore shop --new /nowhere --table a.b --as a.b " + empty, exitUsage, "", []string{"is the name that it has"}},
 		{"backup restore shop --new /nowhere --table a.b --as c. " + empty, exitUsage, "", []string{"is neither a table's name"}},
-		{"backup restore shop --new /nowhere --table a.b --as c --replace " + empty, exitUsage, "", []string{"as replace"}},
+		{"backup restore shop --new /nowhere --table a.b --as c --replace " + empty, exitUsage, "", []string{"--as and --replace"}},
 		{"backup restore shop --new /nowhere --to-time 2020-01-01T00:00:00Z " + empty, exitUsage, "",
 			[]string{"none from before 2020-01-01T00:00:00Z"}},
 		{"backup restore shop --new /nowhere " + empty, exitUsage, "", []string{"shop has none yet"}},

@@ -42,7 +42,7 @@ else from ~/.config/failoverd/client.yaml or /etc/failoverd/client.yaml.
 Durations are written as 90s, 15m, 2h, 30d or 1d12h.
 
 ` + exitHelp,
-		PersistentPreRunE: c.readTextFlags,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return cmp.Or(c.readTextFlags(cmd), checkFlagRules(cmd)) },
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		Args:              cobra.NoArgs,

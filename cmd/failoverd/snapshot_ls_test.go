@@ -15,10 +15,10 @@ func TestLsAndShowTellEncryptionRangeAndDamage(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, released.Third.Unpack(dir))
 	for _, c := range []struct{ store, command, says string }{
-		{"encrypted", "ls shop", "backups: encrypted; a restore can reach any moment from 2026-12-26 13:11:28Z to 2026-12-26 13:11:30Z"},
+		{"encrypted", "ls shop", "backups: encrypted; a restore can reach any moment from 2026-12-26 13:11:28 UTC to 2026-12-26 13:11:30 UTC"},
 		{"encrypted", "ls shop -o json", `"encrypted": true, "restorableUntil": "2026-12-26T13:11:30`},
-		{"store", "ls shop", "backups: not encrypted; a restore can reach any moment from 2026-12-26 13:10:52Z to 2026-12-26 13:11:23Z"},
-		{"store", "show shop", "encrypted no restores any moment until 2026-12-26 13:11:23Z"},
+		{"store", "ls shop", "backups: not encrypted; a restore can reach any moment from 2026-12-26 13:10:52 UTC to 2026-12-26 13:11:23 UTC"},
+		{"store", "show shop", "encrypted no restores any moment until 2026-12-26 13:11:23 UTC"},
 		{"store", "show shop -o json", `"encrypted": false, "restorableUntil": "2026-12-26T13:11:23`},
 		{"damaged", "ls shop", "damaged: " + released.DamagedSnapshots[0] + ": shop.orders"},
 		{"damaged", "show shop " + released.DamagedSnapshots[1], "damaged: shop.orders"},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -30,13 +29,14 @@ whether anything was lost, and what you must do. State sums them up: Needs you, 
 At risk, Unknown or Healthy. Then it prints one line per product, and a sentence for each
 problem.
 
-PROT says whether every acknowledged write is on two servers, as recent probes prove it.
-UP counts the servers that answer. LAG is how many transactions (trx) the slowest of them
-has still to execute. BACKUP is the age of the newest snapshot, where a dump service runs.
+PROTECTED says whether every acknowledged write is on two servers, as recent probes prove it.
+UP counts the servers that answer. LAG is the replication lag of the slowest replica that has
+no delay. BACKUP is the age of the newest snapshot, where a dump service runs.
 RPO is the age of the recovery point: what a restore would lose if all servers were lost now.
 The verdict is the name of a rule: "failoverd explain PRODUCT" shows why it matches. The
-lines below the table give the lag in seconds, whether the ackers sync their relay logs, and
-whether writes would return by themselves after the loss of the master's or an acker's host.
+lines below the table say which replicas lag, whether the ackers (the semi-sync replicas) sync
+their relay logs, and whether writes would return by themselves after the loss of the master's
+or an acker's host. The config is the signed file that tells web servers who the master is.
 
 With many products, --attention shows those that are not healthy. --find shows those that
 have each of the words in their name, verdict, servers, hosts or zones.`,
@@ -118,15 +118,15 @@ func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter,
 		return nil
 	}
 	t := table{}
-	words, copies := []string{"PRODUCT", "MODE", "MASTER", "EPOCH", "PROT", "UP", "LAG", "VERDICT"}, anyBackups(status.Products)
+	words, copies := []string{"PRODUCT", "MODE", "MASTER", "PROTECTED", "UP", "LAG", "VERDICT"}, anyBackups(status.Products)
 	if copies {
-		words = slices.Insert(words, 7, "BACKUP", "RPO")
+		words = slices.Insert(words, 6, "BACKUP", "RPO")
 	}
 	t.head(words...)
 	for _, p := range status.Products {
 		row := productRow(p)
 		if copies {
-			row = slices.Insert(row, 7, backupCell(p), recoveryCell(p))
+			row = slices.Insert(row, 6, backupCell(p), recoveryCell(p))
 		}
 		t.row(row...)
 	}
@@ -202,7 +202,7 @@ func (c *cli) printHead(s api.Status) {
 	case s.Head.StoredVersion < s.Head.Version:
 		line += fmt.Sprintf("; config %d, the store has %d", s.Head.Version, s.Head.StoredVersion)
 	default:
-		line += fmt.Sprintf("; config %d is stored", s.Head.Version)
+		line += fmt.Sprintf("; config %d is in the store", s.Head.Version)
 	}
 	c.println(line)
 	c.sayMissingWatchers(s)
@@ -272,7 +272,7 @@ func productRow(p api.Product) []cell {
 	if p.Protected {
 		protected = cell{"yes", console.Good}
 	}
-	master, up, lag := cell{"none", console.Bad}, 0, int64(-1)
+	master, up := cell{"none", console.Bad}, 0
 	for _, s := range p.Servers {
 		if s.Seat == topology.Master {
 			master = cell{s.Name, console.Bold}
@@ -282,24 +282,14 @@ func productRow(p api.Product) []cell {
 		}
 		if s.Up {
 			up++
-			if s.Lag != nil && s.Delay == 0 { // a delayed replica would hide the others' lag
-				lag = max(lag, *s.Lag)
-			}
 		}
 	}
 	ups := plain(fmt.Sprintf("%d/%d", up, len(p.Servers)))
 	if up < len(p.Servers) {
 		ups.style = console.Bad
 	}
-	return []cell{{p.Name, console.Bold}, mode, master, plain(strconv.FormatUint(p.Epoch, 10)), protected, ups, plain(lagText(lag)),
+	return []cell{{p.Name, console.Bold}, mode, master, protected, ups, plain(longestLag(p)),
 		{console.Verdict(p.Verdict), levelStyles[p.Level()]}}
-}
-
-func lagText(lag int64) string {
-	if lag < 0 {
-		return "?"
-	}
-	return strconv.FormatInt(lag, 10) + " trx"
 }
 
 // sayProduct adds what one should know of a product that is not simply well.
@@ -415,7 +405,11 @@ func acksText(durability topology.Durability, acks int, ackers []string) string 
 	if durability != topology.SemiSync || acks == 0 {
 		return ""
 	}
-	return fmt.Sprintf("each commit is acknowledged by %d of {%s}", acks, strings.Join(ackers, ", "))
+	who := strings.Join(ackers, " and ")
+	if acks < len(ackers) {
+		who = fmt.Sprintf("%d of %s", acks, strings.Join(ackers, ", "))
+	}
+	return "each commit is acknowledged by " + who
 }
 
 // usualAcks says that the candidate alone acknowledges, as everywhere.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -9,7 +8,6 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/summary"
-	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // printSummaries prints the four answers and the level. A watcher of an earlier release has none, and nothing is printed then.
@@ -54,35 +52,5 @@ func (c *cli) printAnswers(lines []summary.Line) {
 	c.println()
 }
 
-// fewProducts is up to how many products the status lists every replica's lag.
+// fewProducts is up to how many products a line of the status names.
 const fewProducts = 3
-
-// sayLags gives the replicas' lag in seconds; the table counts transactions. Of a fleet it lists the products that are behind.
-func (c *cli) sayLags(products []api.Product) {
-	const behindMs = 2000
-	prompt := 0
-	for _, p := range products {
-		var lags []string
-		behind := false
-		for _, s := range p.Servers {
-			if s.Seat == topology.Master || !s.Up {
-				continue
-			}
-			lag := s.Name + " " + p.LagText(s)
-			if s.Delay > 0 {
-				lag += fmt.Sprintf(" (delay: %s)", s.Delay)
-			}
-			lags, behind = append(lags, lag), behind || s.LagMs == nil || *s.LagMs >= behindMs
-		}
-		switch {
-		case len(lags) == 0:
-		case behind || len(products) <= fewProducts:
-			c.say(p.Name+": ", "lag: "+strings.Join(lags, ", "))
-		default:
-			prompt++
-		}
-	}
-	if prompt > 0 {
-		c.say(several(prompt, "product")+": ", fmt.Sprintf("lag: less than %d s at every replica that answers", behindMs/1000))
-	}
-}

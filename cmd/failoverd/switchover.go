@@ -98,7 +98,7 @@ it stops and prints the command that does. --wait applies to each step.`,
 	}
 	o.flags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "the `server` to promote (default: the candidate)")
-	cmd.Flags().StringVar(&when, "at", "", "do it at this `time`: 02:30, \"2026-11-23 02:30\", RFC 3339, or 2h from now")
+	cmd.Flags().StringVar(&when, "at", "", "do it at this `time`: "+laterHelp)
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "cancel the switchover that --at scheduled")
 	cmd.Flags().BoolVar(&andBack, "and-back", false, "switch back afterwards, and measure both ways")
 	cmd.MarkFlagsMutuallyExclusive("at", "cancel")

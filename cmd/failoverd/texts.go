@@ -30,7 +30,7 @@ func unfiltered(w io.Writer) io.Writer {
 }
 
 // readTextFlags refuses a wrong --reason or --name before anything is asked, and notes whether the output is for programs.
-func (c *cli) readTextFlags(cmd *cobra.Command, _ []string) error {
+func (c *cli) readTextFlags(cmd *cobra.Command) error {
 	for name, check := range map[string]func(string) error{"reason": printable.CheckReason, "name": printable.CheckName} {
 		if flag := cmd.Flags().Lookup(name); flag != nil && flag.Value.String() != "" {
 			if err := check(flag.Value.String()); err != nil {

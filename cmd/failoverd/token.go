@@ -123,7 +123,7 @@ func (c *cli) printTokens(tokens []api.TokenInfo) {
 	t.head("ID", "ROLES", "PRODUCT", "STATE", "HOST", "EXPIRES", "CREATED BY")
 	for _, token := range tokens {
 		t.row(plain(token.ID), plain(journal.JoinRoles(token.Roles, ",")), plain(token.Product), plain(string(token.State)), plain(token.Host),
-			plain(token.Until.UTC().Format("2006-01-02 15:04Z")), plain(token.By))
+			plain(token.Until.UTC().Format("2006-01-02 15:04 MST")), plain(token.By))
 	}
 	c.printTable(t)
 	for _, token := range tokens {

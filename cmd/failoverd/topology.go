@@ -15,9 +15,10 @@ import (
 func (c *cli) topologyCommand() *cobra.Command {
 	var output format
 	cmd := &cobra.Command{
-		Use:               "topology [PRODUCT...]",
-		Short:             "The servers as a tree: who replicates from whom",
-		Long:              "The servers of each product as a tree by replication, as it is and not as it should be.",
+		Use:   "topology [PRODUCT...]",
+		Short: "The servers as a tree: who replicates from whom",
+		Long: `The servers of each product as a tree by replication, as it is and not as it should be.
+"acks" marks a semi-sync replica. The epoch goes up by one with each new master.`,
 		ValidArgsFunction: c.products,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, only []string) error {
 			status, err := client.Status(ctx, false)
@@ -87,7 +88,7 @@ func (b *branches) add(s api.Server, mark, below string) {
 		return
 	}
 	b.printed[s.Name] = true
-	b.table.row(append([]cell{{mark + s.Name, console.Bold}}, serverCells(s, b.source(s))...)...)
+	b.table.row(append([]cell{{mark + s.Name, console.Bold}}, serverCells(b.product, s, b.source(s))...)...)
 	var replicas []api.Server
 	for _, other := range b.product.Servers {
 		if b.source(other) == s.Name && !b.printed[other.Name] && other.Seat != topology.Master {
@@ -103,13 +104,13 @@ func (b *branches) add(s api.Server, mark, below string) {
 	}
 }
 
-func serverCells(s api.Server, source string) []cell {
+func serverCells(p api.Product, s api.Server, source string) []cell {
 	zone, lag := "", ""
 	if s.Zone != "" {
 		zone = "zone " + s.Zone
 	}
-	if s.Lag != nil {
-		lag = "lag " + lagText(*s.Lag)
+	if s.Seat != topology.Master && s.Up {
+		lag = "lag " + p.LagText(s)
 	}
 	up := cell{"up", console.Good}
 	if s.Stuck {

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -17,11 +19,58 @@ func explainWrongArgs(cmd *cobra.Command) {
 		return
 	}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
-		if err := check(cmd, args); err != nil {
-			return &exitError{code: exitUsage, message: err.Error(), hint: "usage: " + cmd.UseLine()}
+		if check(cmd, args) == nil {
+			return nil
 		}
+		for n := len(args) - 1; n >= 0; n-- {
+			if check(cmd, args[:n]) == nil {
+				return wrongUsage(cmd, fmt.Sprintf("unexpected argument %q", args[n]))
+			}
+		}
+		names := strings.Fields(strings.ReplaceAll(cmd.Use, "...", ""))[1:] // it begins with the arguments that are needed
+		n := len(args) + 1
+		for n < len(names) && check(cmd, names[:n]) != nil {
+			n++
+		}
+		return wrongUsage(cmd, missing(names[len(args):n]))
+	}
+}
+
+// checkFlagRules answers a required flag that is missing, and flags that do not go together, with the usage line. Cobra's errors for
+// them have no type, so the flags' names are taken from the end of their text.
+func checkFlagRules(cmd *cobra.Command) error {
+	err := cmp.Or(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups())
+	if err == nil {
 		return nil
 	}
+	m := brokenFlagRule.FindStringSubmatch(err.Error())
+	if m == nil {
+		return wrongUsage(cmd, err.Error())
+	}
+	flags := strings.Fields(m[1])
+	for i, name := range flags {
+		flags[i] = "--" + strings.Trim(name, `",`)
+	}
+	switch m[2] {
+	case "not set":
+		return wrongUsage(cmd, missing(flags))
+	case "is required":
+		return wrongUsage(cmd, "give "+strings.Join(flags, " or "))
+	}
+	return wrongUsage(cmd, strings.Join(flags, " and ")+" cannot be given together")
+}
+
+var brokenFlagRule = regexp.MustCompile(`["\[]([^\[\]]+)["\]] (not set|is required|were all set)$`)
+
+func missing(names []string) string {
+	if len(names) == 1 {
+		return names[0] + " is missing"
+	}
+	return strings.Join(names, " and ") + " are missing"
+}
+
+func wrongUsage(cmd *cobra.Command, message string) error {
+	return exitf(exitUsage, "%s", message).withHint("usage: %s", cmd.UseLine())
 }
 
 // flagError returns the usage error for a flag that could not be parsed. For an unknown flag it suggests similar ones.
@@ -43,19 +92,43 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 	if !cmd.HasSubCommands() || len(args) == 0 {
 		return nil
 	}
-	suggestions := suggestCommands(args[0], cmd.Commands())
+	typed := cmp.Or(synonyms[args[0]], args[0])
+	suggestions := suggestCommands(typed, cmd.Commands())
+	if elsewhere := doneElsewhere[cmd.Name()+" "+typed]; elsewhere != nil {
+		suggestions = nil
+		for _, line := range elsewhere {
+			suggestions = append(suggestions, "failoverd "+line)
+		}
+	}
 	if len(suggestions) == 0 { // the group may have been left out, as in "failoverd mark-dead"
 		for _, group := range cmd.Commands() {
 			if !group.Hidden {
-				suggestions = append(suggestions, suggestCommands(args[0], group.Commands())...)
+				suggestions = append(suggestions, suggestCommands(typed, group.Commands())...)
 			}
 		}
 	}
 	if len(suggestions) == 0 { // an old or a top-level name after a group, as in "failoverd watchers join"
-		suggestions = suggestCommands(args[0], cmd.Root().Commands())
+		suggestions = suggestCommands(typed, slices.DeleteFunc(slices.Clone(cmd.Root().Commands()), func(other *cobra.Command) bool {
+			now := other.Annotations[newSpelling]
+			return other.Name() != typed || now != "" && !strings.HasPrefix(now, cmd.Name()+" ") // another group's is about other things
+		}))
 	}
 	return &exitError{code: exitUsage, message: fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath()),
 		hint: didYouMean(suggestions) + fmt.Sprintf("\"%s --help\" lists the commands", cmd.CommandPath())}
+}
+
+// synonyms are the words that other programs have for failoverd's commands.
+var synonyms = map[string]string{"list": "ls", "rm": "remove", "delete": "remove"}
+
+// doneElsewhere has the commands that do what people look for in a group that has no such command.
+var doneElsewhere = map[string][]string{
+	"failoverd ls":   {"status"},
+	"server ls":      {"topology", "host ls"},
+	"server remove":  {"host remove", "apply"},
+	"server restore": {"server rebuild", "backup restore"},
+	"watchers ls":    {"watchers"},
+	"backup remove":  {"backup prune"},
+	"host add":       {"token create", "enroll"},
 }
 
 // suggestCommands returns the commands whose names resemble what was typed, in their present spelling.
@@ -73,10 +146,10 @@ func suggestCommands(typed string, commands []*cobra.Command) []string {
 	return slices.Compact(suggestions)
 }
 
-// resembles reports whether typed is the beginning of name, or at most two edits away from it.
+// resembles reports whether typed is the beginning of name, or at most two edits away from it; fewer for a short word.
 // Cobra has this comparison, but offers it only for the visible subcommands of a command.
 func resembles(typed, name string) bool {
-	parent := &cobra.Command{SuggestionsMinimumDistance: 2}
+	parent := &cobra.Command{SuggestionsMinimumDistance: min(2, max(0, len(typed)-2))}
 	parent.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
 	return typed != "" && len(parent.SuggestionsFor(typed)) > 0
 }

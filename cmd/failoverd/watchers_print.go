@@ -84,7 +84,7 @@ func (c *cli) leaderText(s api.Status) string {
 	case !s.Leads:
 		return fmt.Sprintf("%s leads, %s", s.Leader.ID, answering) + c.paint(console.Warn, "; this is the view of "+s.Watcher+" alone")
 	}
-	return fmt.Sprintf("%s leads, %s, term %d", s.Leader.ID, answering, s.Term)
+	return fmt.Sprintf("%s leads, %s", s.Leader.ID, answering)
 }
 
 // sayMissingWatchers names the watchers that are not known to answer, cannot store entries or soon cannot, and says what that means.

@@ -48,7 +48,7 @@ func (s *Setup) autoRestore(ctx context.Context, repository *snapshot.Repository
 	}
 	what := "snapshot " + choice.Manifest.ID
 	if result.Replayed > 0 {
-		what += fmt.Sprintf(" and the binary log up to %sZ (transactions: %d)", result.Last.UTC().Format(time.DateTime), result.Replayed)
+		what += fmt.Sprintf(" and the binary log up to %s UTC (transactions: %d)", result.Last.UTC().Format(time.DateTime), result.Replayed)
 	}
 	if around := choice.Around(); around != "" {
 		what += "; " + around

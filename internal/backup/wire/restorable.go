@@ -60,7 +60,7 @@ func (r *Restorable) RangeText() string {
 	if r == nil {
 		return "the range of a restore is unknown: this release of the dump service does not report it"
 	}
-	const layout = "2006-01-02 15:04:05Z"
+	const layout = "2006-01-02 15:04:05 MST"
 	var periods, ways []string
 	for _, w := range r.Windows {
 		if from := w.From.Add(time.Second - 1).Truncate(time.Second); !from.After(w.To) { // both printed times can be restored

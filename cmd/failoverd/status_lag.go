@@ -1,0 +1,55 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// longestLag is the lag of the slowest replica that answers. A delayed replica would hide the others' lag, and does not count.
+func longestLag(p api.Product) string {
+	replicas := slices.DeleteFunc(answeringReplicas(p), func(s api.Server) bool { return s.Delay > 0 })
+	if len(replicas) == 0 {
+		return "unknown"
+	}
+	return p.LagText(slices.MaxFunc(replicas, func(a, b api.Server) int { return cmp.Compare(lagMs(a), lagMs(b)) }))
+}
+
+// sayLags gives each replica's lag, for the products in which one is behind or delayed.
+func (c *cli) sayLags(products []api.Product) {
+	const behindMs = 2000
+	for _, p := range products {
+		var lags []string
+		behind := false
+		for _, s := range answeringReplicas(p) {
+			lag := s.Name + " " + p.LagText(s)
+			if s.Delay > 0 {
+				lag += fmt.Sprintf(" (delay: %s)", s.Delay)
+			}
+			lags, behind = append(lags, lag), behind || s.Delay > 0 || lagMs(s) >= behindMs
+		}
+		if behind {
+			c.say(p.Name+": ", "lag: "+strings.Join(lags, ", "))
+		}
+	}
+}
+
+func answeringReplicas(p api.Product) []api.Server {
+	return slices.DeleteFunc(slices.Clone(p.Servers), func(s api.Server) bool { return s.Seat == topology.Master || !s.Up })
+}
+
+// lagMs orders replicas by their lag. An unknown one is the longest.
+func lagMs(s api.Server) int64 {
+	switch {
+	case s.Behind != nil:
+		return s.Behind.Ms
+	case s.LagMs != nil:
+		return *s.LagMs
+	}
+	return math.MaxInt64
+}

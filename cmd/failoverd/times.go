@@ -1,0 +1,92 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/host/duration"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// at writes a time; all of failoverd's are UTC.
+func at(t time.Time) string { return topology.Clock(t) }
+
+// when writes a time also as local clocks show it, and how long it is until then.
+func (c *cli) when(t time.Time) string {
+	text, here := at(t), t.In(c.now().Location())
+	if _, offset := here.Zone(); offset != 0 {
+		text += fmt.Sprintf(" (%s here)", here.Format("2006-01-02 15:04:05 MST"))
+	}
+	if left := t.Sub(c.now()); left > 0 {
+		text += ", in " + console.Age(left.Milliseconds())
+	}
+	return text
+}
+
+// zoned reads a date and time that says its zone: RFC 3339, or as failoverd prints it or has printed it.
+func zoned(text string) (time.Time, bool) {
+	if inUTC, says := strings.CutSuffix(text, " UTC"); says {
+		text = inUTC + "Z"
+	}
+	for _, layout := range []string{time.RFC3339Nano, "2006-01-02 15:04:05Z", "2006-01-02 15:04Z"} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return t, true
+		}
+	}
+	return time.Time{}, false
+}
+
+// momentHelp says what moment reads, for the help of a flag.
+const momentHelp = `"2026-11-28 19:04:59 UTC", RFC 3339, or 19:04 for today in UTC`
+
+// moment reads the time of a flag that looks back. A time of day is today's, in UTC.
+func moment(text string, now time.Time) (time.Time, error) {
+	if t, ok := zoned(text); ok {
+		return t, nil
+	}
+	for _, layout := range []string{"15:04:05.999", "15:04"} {
+		if t, err := time.Parse(layout, text); err == nil {
+			year, month, day := now.UTC().Date()
+			return time.Date(year, month, day, t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), time.UTC), nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("%q is not a time such as %s", text, momentHelp)
+}
+
+// layouts are the ways to write a local time. Those without a date mean the next time that the clock shows it.
+var layouts = []struct {
+	layout string
+	dated  bool
+}{{"2006-01-02 15:04", true}, {"2006-01-02 15:04:05", true}, {"2006-01-02T15:04", true}, {"2006-01-02T15:04:05", true},
+	{"15:04", false}, {"15:04:05", false}}
+
+// laterHelp says what later reads, for the help of a flag.
+const laterHelp = `02:30 or "2026-11-23 02:30" in this machine's zone, "2026-11-23 02:30 UTC", RFC 3339, or 2h from now`
+
+// later reads a time to come: one that says its zone, a length of time from now, or local time.
+func later(text string, now time.Time) (time.Time, error) {
+	if length, err := duration.Parse(text); err == nil && length > 0 {
+		return now.Add(length), nil
+	}
+	if at, ok := zoned(text); ok {
+		return at, nil
+	}
+	for _, l := range layouts {
+		at, err := time.ParseInLocation(l.layout, text, now.Location())
+		switch {
+		case err != nil:
+			continue
+		case l.dated:
+			return at, nil
+		}
+		year, month, day := now.Date()
+		today := time.Date(year, month, day, at.Hour(), at.Minute(), at.Second(), 0, now.Location())
+		if !today.After(now) {
+			today = time.Date(year, month, day+1, at.Hour(), at.Minute(), at.Second(), 0, now.Location())
+		}
+		return today, nil
+	}
+	return time.Time{}, fmt.Errorf("%q is not a time such as %s", text, laterHelp)
+}
