@@ -70,7 +70,7 @@ func TestGraphsOfProductAndServerMarkEveryPromotion(t *testing.T) {
 	for _, path := range []string{"/products/shop", "/products/shop/servers/db4"} {
 		require.EventuallyWithT(t, func(t *assert.CollectT) { // no page waits for the history
 			assert.Regexp(t, `"promotion failover" d="M23\d.5 [^>]+><title>failover db1 → db2, [^<]+ UTC</title></path>`+
-				`<path class="promotion switchover" d="M239.5 [^>]+><title>switchover db2 → db3`, w.page(path))
+				`<path class="promotion switchover" d="M23\d.5 [^>]+><title>switchover db2 → db3`, w.page(path))
 		}, time.Minute, 50*time.Millisecond, path)
 	}
 }

@@ -54,7 +54,7 @@ func serverParts(v *visit) []part {
 		one("server-head", func() any { return serverHeadOf(p, s, v.now.zones) }),
 		one("server-age", func() any { return serverNotice(s, d.Probe, problem, since) }),
 		one("graphs", func() any { return serverGraphs(s, d.Trends, promotions, v.now.at, problem) }),
-		one("server-unmet", func() any { return d.Unmet }),
+		one("server-unmet", func() any { return unmetOf(s, d.Unmet) }),
 		one("server-replication", func() any { return replicationOf(p, s, d.Probe, current) }),
 		one("server-gtids", func() any { return gtidsOf(d.Probe) }),
 		one("server-sessions", func() any { return sessionsOf(d.Activity, !r.At.IsZero(), current, since) }),
@@ -116,6 +116,15 @@ func serverGraphs(s api.Server, t api.Trends, promotions []topology.Promotion, n
 	return out
 }
 
+// unmetOf does not quote the error that stands at the top of the page.
+func unmetOf(s api.Server, unmet []api.UnmetRequirement) []api.UnmetRequirement {
+	unmet = slices.Clone(unmet)
+	for i, u := range unmet {
+		unmet[i].Found = strings.TrimSuffix(u.Found, " "+stateOf(s).Why)
+	}
+	return unmet
+}
+
 // replicationView is a server's place in the chain.
 type replicationView struct {
 	Product string
@@ -157,6 +166,11 @@ func replicationOf(p product, s api.Server, probe *api.Probe, current bool) *rep
 	}
 	out.Link = &linkView{SourceAddr: link.SourceAddr, Threads: []threadView{
 		threadOf("IO thread", link.IO, link.IOError, current), threadOf("SQL thread", link.SQL, link.SQLError, current)}}
+	for i, thread := range out.Link.Threads {
+		if thread.Error == stateOf(s).Why { // it stands at the top of the page
+			out.Link.Threads[i].Error = ""
+		}
+	}
 	if link.SilenceMs >= notableSilence.Milliseconds() {
 		out.Link.Silence = api.Seconds(link.SilenceMs)
 	}

@@ -106,11 +106,12 @@ func TestAServersPageHasItsStateSettingsAndStatements(t *testing.T) {
 	}
 	page := html.UnescapeString(words(w.page("/products/shop/servers/db3")))
 	for _, says := range []string{"Lag at least 42 s Not executed 7 transactions", "Source db2 10.0.0.2:3306", "IO thread running",
-		"SQL thread stopped error 1032: no such row", ":994-1000", "sync_binlog 0", "SET PERSIST sync_binlog = 1",
+		"does not apply Error 1032: no such row", "SQL thread stopped", ":994-1000", "sync_binlog 0", "SET PERSIST sync_binlog = 1",
 		"SET PERSIST max_connect_errors = 1000000", "Running for 214 s id 8812 reports@10.0.7.21 database shop executing SELECT",
 		"Idle, in a transaction for 31 s", "Replication lag now 42 s"} {
 		assert.Contains(t, page, says)
 	}
+	assert.Equal(t, 1, strings.Count(page, "1032: no such row"))
 	assert.Contains(t, words(w.page("/products/shop")), "at least 42 s 8.4.6")
 	assert.Contains(t, words(w.page("/products/shop/servers/db1")), "each commit waits for 1 acknowledgement")
 
