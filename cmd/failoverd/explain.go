@@ -52,7 +52,8 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 		}
 		c.printAnswers(lines)
 	}
-	c.printf("%s: %s, action %s\n", c.paint(console.Bold, e.Product), c.paint(style, console.Verdict(e.Verdict)), e.Verdict.Action)
+	c.printf("%s: %s, action: %s\n", c.paint(console.Bold, e.Product), c.paint(style, console.Verdict(e.Verdict)),
+		console.Action(e.Verdict.Action))
 	c.say("  ", e.Verdict.Why)
 	if advice := e.Verdict.Advice(e.Product); advice != "" && e.Override == "" {
 		c.say("  ", "what you can do: "+advice)
@@ -90,9 +91,9 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 		last := i == len(e.Fits)-1 // it always fits, which says nothing about a chain that is not well
 		switch {
 		case fit.Fits && (!last || fit.Rule == e.Verdict.Rule):
-			c.sayf("  "+c.paint(console.Good, "✓")+" ", "%s → %s: %s", fit.Rule, fit.Action, fit.Why)
+			c.sayf("  "+c.paint(console.Good, "✓")+" ", "%s → %s: %s", fit.Rule, console.Action(fit.Action), fit.Why)
 		case all:
-			c.sayf("  · ", "%s → %s", fit.Rule, fit.Action)
+			c.sayf("  · ", "%s → %s", fit.Rule, console.Action(fit.Action))
 		}
 	}
 	c.printViews(e.Views)

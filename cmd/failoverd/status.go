@@ -197,6 +197,8 @@ func (c *cli) printHead(s api.Status) {
 		line += "; nothing is published yet"
 	case !s.Leads && s.Head.StoredVersion == 0: // it has not looked
 		line += fmt.Sprintf("; config %d", s.Head.Version)
+	case s.Head.StoreError != "" && s.Head.StoredVersion >= s.Head.Version:
+		line += fmt.Sprintf("; config %d is in the store, ", s.Head.Version) + c.paint(console.Warn, "which fails now")
 	case s.Head.StoreError != "":
 		line += fmt.Sprintf("; config %d, ", s.Head.Version) + c.paint(console.Warn, fmt.Sprintf("the store has %d", s.Head.StoredVersion))
 	case s.Head.StoredVersion < s.Head.Version:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -36,7 +37,7 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 		m.loseHope(c, open.Plan)
 		c.Backoffs = m.backoffs.at(c.Now)
 		m.note(c, c.Judge(), failed) // what is true now, not what it was when the plan was made
-		switch course, why := promote.Resume(c.Case, open, failed); course {
+		switch course, why := promote.Resume(c.Case, open, console.StepFailure(failed)); course {
 		case promote.GoOn:
 		case promote.Hold:
 			m.hurries = true

@@ -17,6 +17,9 @@ func Verdict(v topology.Verdict) string {
 	return string(v.Rule) + " " + v.Server
 }
 
+// Action names what a rule asks for, as the history names the plan that does it.
+func Action(a topology.Action) string { return promote.Plan{Kind: promote.Kind(a)}.Name() }
+
 // VerdictStyle is good when nothing is to be done, and bad when the chain lost something.
 func VerdictStyle(v topology.Verdict) Style {
 	switch v.Action {

@@ -32,6 +32,15 @@ func Cause(stepError string) string {
 	return cause
 }
 
+// StepFailure is the error of a step for a text that does not name the step otherwise, such as the reason why a plan was given up.
+func StepFailure(stepError string) string {
+	line, cause, _ := strings.Cut(stepError, ": ")
+	if _, known := readStep(line); !known || cause == "" {
+		return stepError
+	}
+	return cause + " (step: " + PlainStep(line) + ")"
+}
+
 // loggedStep is the parts of a step's line.
 type loggedStep struct {
 	goal                         promote.Goal

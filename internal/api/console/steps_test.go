@@ -44,3 +44,9 @@ func TestWaitingNamesServerAndCause(t *testing.T) {
 	assert.Equal(t, "waiting: db2: connection refused", Waiting("drained db2: connection refused", false))
 	assert.Equal(t, "waiting: db3 is down: no route", Waiting("db3 is down: no route", false))
 }
+
+func TestStepFailureSaysTheCauseFirst(t *testing.T) {
+	assert.Equal(t, "db3 does not answer (step: db2 gets what it lacks from db3, db4)",
+		StepFailure("fed db2 {db3,db4}, 1 of {db2}: db3 does not answer"))
+	assert.Equal(t, "no step: no answer", StepFailure("no step: no answer"))
+}

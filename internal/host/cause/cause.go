@@ -11,15 +11,25 @@ import (
 	"strings"
 )
 
-// Plain returns err with plain words for a deadline that has passed. It returns any other error, and nil, as it is.
+// Plain returns err with plain words for a deadline that has passed and for a failed connect. It returns any other error, and nil,
+// as it is.
 func Plain(err error) error {
-	if err == nil || !goDeadline.MatchString(err.Error()) {
+	if err == nil {
+		return nil
+	}
+	text := goDial.ReplaceAllString(goDeadline.ReplaceAllString(err.Error(), noAnswer), "$1: ")
+	if text == err.Error() {
 		return err
 	}
-	return WithText(err, goDeadline.ReplaceAllString(err.Error(), "no answer in time"))
+	return WithText(err, text)
 }
 
-var goDeadline = regexp.MustCompile(`context deadline exceeded( \(Client\.Timeout[^)]*\))?`)
+const noAnswer = "no answer in time"
+
+var (
+	goDeadline = regexp.MustCompile(`context deadline exceeded( \(Client\.Timeout[^)]*\))?|i/o timeout`)
+	goDial     = regexp.MustCompile(`dial tcp (\S+): (?:connect: )?`)
+)
 
 // OfRequest returns the error of an HTTP client or of the AWS SDK without the layers that it has passed, such as
 // "10.0.0.9:9000: connection refused". It returns nil for nil.
@@ -74,7 +84,7 @@ func networkText(err error) string {
 		return call.Err.Error()
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Timeout() {
-		return "no answer in time"
+		return noAnswer
 	}
 	return err.Error()
 }

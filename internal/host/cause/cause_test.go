@@ -14,10 +14,12 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestPlainRewordsADeadlineAndKeepsItsIdentity(t *testing.T) {
+func TestPlainRewordsNetworkErrorsAndKeepsTheirIdentity(t *testing.T) {
 	err := Plain(fmt.Errorf("ping db1: %w", context.DeadlineExceeded))
 	assert.EqualError(t, err, "ping db1: no answer in time")
 	assert.ErrorIs(t, err, context.DeadlineExceeded)
+	assert.EqualError(t, Plain(errors.New("ping: dial tcp [::1]:3306: connect: connection refused")), "ping: [::1]:3306: connection refused")
+	assert.EqualError(t, Plain(errors.New("ping: dial tcp 10.0.0.1:3306: i/o timeout")), "ping: 10.0.0.1:3306: no answer in time")
 	assert.Same(t, context.Canceled, Plain(context.Canceled))
 	assert.NoError(t, Plain(nil))
 }

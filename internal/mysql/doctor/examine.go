@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -119,7 +120,7 @@ func versionWithoutSettings(ctx context.Context, cfg conn.Login) (version string
 
 // unreachableFinding returns the finding for a server that could not be read. The remedy depends on contact and err, and may name account.
 func unreachableFinding(at position, contact topology.Contact, err error, account mysql.Account) Finding {
-	server, f := at.server, at.unmet("reachable", fmt.Sprintf("%s: %v", contact, err))
+	server, f := at.server, at.unmet("reachable", fmt.Sprintf("%s: %v", contact, cause.Plain(err)))
 	switch contact {
 	case topology.Refused:
 		f.Mend = "start mysqld on " + server.Addr() + ", or correct the address; my.cnf: bind_address must cover it"
