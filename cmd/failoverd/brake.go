@@ -62,14 +62,7 @@ A failover or switchover that a person asks for is never stopped.`,
 			} else {
 				brake, err = client.SetBrake(cmd.Context(), ask)
 			}
-			if err != nil {
-				return err
-			}
-			if output != asTable {
-				return c.encode(output, brake)
-			}
-			c.sayBrake(brake)
-			return nil
+			return show(c, output, brake, err, c.sayBrake)
 		},
 	}
 	formatFlag(cmd, &output)

@@ -28,14 +28,7 @@ asks for. It changes nothing.`,
 		ValidArgsFunction: c.products,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 			e, err := client.Explain(ctx, args[0])
-			if err != nil {
-				return err
-			}
-			if output != asTable {
-				return c.encode(output, e)
-			}
-			c.printExplanation(e, all)
-			return nil
+			return show(c, output, e, err, func(e api.Explanation) { c.printExplanation(e, all) })
 		}),
 	}
 	formatFlag(cmd, &output)

@@ -30,14 +30,7 @@ the object store alone, without endpoints, are not here.`,
 		Args: cobra.NoArgs,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 			all, err := client.Followers(ctx, "")
-			if err != nil {
-				return err
-			}
-			if output != asTable {
-				return c.encode(output, all)
-			}
-			c.printFollowers(all)
-			return nil
+			return show(c, output, all, err, c.printFollowers)
 		}),
 	}
 	formatFlag(cmd, &output)

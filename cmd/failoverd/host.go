@@ -24,14 +24,7 @@ func (c *cli) hostListCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 			hosts, err := client.Hosts(ctx)
-			if err != nil {
-				return err
-			}
-			if output != asTable {
-				return c.encode(output, hosts)
-			}
-			c.printHosts(hosts)
-			return nil
+			return show(c, output, hosts, err, c.printHosts)
 		}),
 	}
 	formatFlag(cmd, &output)

@@ -72,6 +72,18 @@ func (c *cli) paint(s console.Style, text string) string {
 func (c *cli) printf(format string, args ...any) { fmt.Fprintf(c.out, format, args...) }
 func (c *cli) println(args ...any)               { fmt.Fprintln(c.out, args...) }
 
+// show prints an answer in the format that was asked for, with asText for people. If the question failed, it returns err.
+func show[T any](c *cli, output format, answer T, err error, asText func(T)) error {
+	switch {
+	case err != nil:
+		return err
+	case output != asTable:
+		return c.encode(output, answer)
+	}
+	asText(answer)
+	return nil
+}
+
 // beside returns a cli for remarks beside a result. It prints to standard error when standard output is for JSON or YAML.
 func (c *cli) beside(output format) *cli {
 	aside := *c

@@ -100,14 +100,7 @@ func (c *cli) tokenListCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 			tokens, err := client.Tokens(ctx)
-			if err != nil {
-				return err
-			}
-			if output != asTable {
-				return c.encode(output, tokens)
-			}
-			c.printTokens(tokens)
-			return nil
+			return show(c, output, tokens, err, c.printTokens)
 		}),
 	}
 	formatFlag(cmd, &output)
