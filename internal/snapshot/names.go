@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
 // Everything of a product is below copies/PRODUCT/ in the store:
@@ -64,14 +66,9 @@ func TimeOfID(id string) (time.Time, error) {
 
 // TablesText names some tables, and says how many more there are.
 func TablesText(tables []TableID) string {
-	const most = 5
-	var names []string
-	for _, id := range tables[:min(most, len(tables))] {
-		names = append(names, id.String())
+	names := make([]string, len(tables))
+	for i, id := range tables {
+		names[i] = id.String()
 	}
-	text := strings.Join(names, ", ")
-	if more := len(tables) - most; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
+	return printable.List(names, 5)
 }

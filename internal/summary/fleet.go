@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -56,10 +56,10 @@ func fleetAnswers(products []Named, question, usual string, answer func(Summary)
 	}
 	var lines []Line
 	for _, text := range texts {
-		lines = append(lines, Line{Answer: someOf(names[text]) + ": " + text})
+		lines = append(lines, Line{Answer: printable.List(names[text], mostNames) + ": " + text})
 	}
 	if len(others) > 0 {
-		lines = append(lines, Line{Answer: someOf(others) + `: see "failoverd status PRODUCT".`})
+		lines = append(lines, Line{Answer: printable.List(others, mostNames) + `: see "failoverd status PRODUCT".`})
 	}
 	switch {
 	case len(lines) == 0:
@@ -69,11 +69,4 @@ func fleetAnswers(products []Named, question, usual string, answer func(Summary)
 	}
 	lines[0].Question = question
 	return lines
-}
-
-func someOf(names []string) string {
-	if len(names) > mostNames {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:mostNames], ", "), len(names)-mostNames)
-	}
-	return strings.Join(names, ", ")
 }

@@ -118,3 +118,11 @@ func replace(text string, with func(r rune, rest string) string) string {
 	}
 	return b.String()
 }
+
+// List joins at most so many names with commas, and counts the others.
+func List(names []string, most int) string {
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}

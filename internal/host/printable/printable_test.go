@@ -37,3 +37,8 @@ func TestWriterKeepsJSONAndItsOwnColours(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, "\x1b[1ma\\u001b[8m\\u000d\t\n", b.String())
 }
+
+func TestListCountsTheNamesThatItLeavesOut(t *testing.T) {
+	assert.Equal(t, "a, b", List([]string{"a", "b"}, 2))
+	assert.Equal(t, "a, b and 1 more", List([]string{"a", "b", "c"}, 2))
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -55,7 +56,7 @@ func (p *point) readMembers(ctx context.Context, columns []hiddenMembers) error 
 	}
 	if len(unread) > 0 {
 		p.about.Warnings = append(p.about.Warnings, fmt.Sprintf("the ENUM and SET members of %s are not checked. If CONVERT TO CHARACTER SET "+
-			"was run on such a table, its non-ASCII members are restored cut short. %s", firstOf(slices.Compact(unread)), remedy))
+			"was run on such a table, its non-ASCII members are restored cut short. %s", printable.List(slices.Compact(unread), maxNames), remedy))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -281,14 +282,6 @@ func columnOf(name, dataType, columnType, charset string) (snapshot.Column, erro
 // maxNames bounds how many names a warning has.
 const maxNames = 10
 
-// firstOf lists names for a warning.
-func firstOf(names []string) string {
-	if len(names) > maxNames {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
-	}
-	return strings.Join(names, ", ")
-}
-
 // warnOfOwn names objects that people made in the server's own databases. These databases are created again where a
 // snapshot is restored, so they are not copied.
 func warnOfOwn(ctx context.Context, s *session) (warnings []string, tables []snapshot.TableID, err error) {
@@ -317,7 +310,7 @@ func warnOfOwn(ctx context.Context, s *session) (warnings []string, tables []sna
 	}
 	return []string{fmt.Sprintf("not backed up, for the databases mysql and sys are the server's own: %s. "+
 		"Move them to a database of yours (RENAME TABLE moves a table), and the next snapshot has them",
-		firstOf(own))}, tables, nil
+		printable.List(own, maxNames))}, tables, nil
 }
 
 // serversTablespace is the tablespace of the server's own tables. User tables are refused there (error 3723).

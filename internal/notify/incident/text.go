@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -112,13 +113,7 @@ func cannotJudge(products []string) journal.Message {
 		Does:     "failoverd promotes nothing there until that is over.", Do: rule.Do}
 }
 
-func someOf(products []string) string {
-	some := strings.Join(products[:min(len(products), 10)], ", ")
-	if more := len(products) - 10; more > 0 {
-		some += fmt.Sprintf(" and %d more", more)
-	}
-	return some
-}
+func someOf(products []string) string { return printable.List(products, 10) }
 
 func watcherMissing(leader, id string) journal.Message {
 	return journal.Message{Subject: fmt.Sprintf("watcher %s does not answer", id),

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -32,17 +32,11 @@ type DiffersError struct {
 
 func (e *DiffersError) Error() string {
 	return fmt.Sprintf("snapshot %s holds changes that %s and the binary log after it lack, as after sql_log_bin = 0: %s", e.Newer, e.Older,
-		firstOf(e.Names))
+		printable.List(e.Names, mostNames))
 }
 
-// firstOf lists some of the names, and counts the others.
-func firstOf(names []string) string {
-	const most = 5
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+// mostNames bounds how many names a sentence has.
+const mostNames = 5
 
 // ErrPoint means that a restore has other transactions than were asked for.
 var ErrPoint = errors.New("it is not at the point that was asked for")
@@ -197,7 +191,7 @@ func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, r
 	}
 	if len(trusted) > 0 {
 		result.Report.addNotes([]snapshot.Note{{Text: fmt.Sprintf("the binary log changes these, and only a restore compares the result with "+
-			"snapshot %s: %s", n.ID, firstOf(trusted))}})
+			"snapshot %s: %s", n.ID, printable.List(trusted, mostNames))}})
 	}
 	sums, olderSums := summariesOf(n.Manifest), summariesOf(c.Manifest)
 	for _, t := range want.Tables {
