@@ -36,10 +36,7 @@ func (inspected) Columns(context.Context, string, string) ([]errant.Column, erro
 
 // Engine implements errant.Engines.
 func (i inspected) Engine(ctx context.Context, schema, table string) (engine string, err error) {
-	db, err := open(i.reader.config)
-	if err != nil {
-		return "", err
-	}
+	db := open(i.reader.config)
 	defer db.Close()
 	if err = db.QueryRowContext(ctx, engineSQL, schema, table).Scan(&engine); errors.Is(err, sql.ErrNoRows) {
 		return "", nil

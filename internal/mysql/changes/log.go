@@ -40,10 +40,7 @@ func (r *Reader) Follow(ctx context.Context, without topology.GTIDSet, yield fun
 // State implements binlog.Log. A replica's state is as fresh as its source's last heartbeat, because the source sends
 // one only when it has nothing else to send. Without a running link the state is not known.
 func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
-	db, err := open(r.config)
-	if err != nil {
-		return s, err
-	}
+	db := open(r.config)
 	defer db.Close()
 	conn, err := db.Conn(ctx)
 	if err != nil {

@@ -16,10 +16,7 @@ func (p *Player) CheckReplay(ctx context.Context, r binlog.Replay) error {
 	if omit := r.History.Omit; omit.Accounts || len(omit.AllButRowsOf) > 0 || !variables.HadNativePassword(r.Settings) {
 		return nil
 	}
-	db, err := open(p.config)
-	if err != nil {
-		return err
-	}
+	db := open(p.config)
 	defer db.Close()
 	support, err := variables.NativeSupportOf(ctx, db)
 	if err != nil {

@@ -51,14 +51,12 @@ var ErrNotAsLeft = errors.New("the server is not as the restore left it")
 // earlier Play that was killed. What it has already executed of the history is left out. Whether the play succeeded or
 // not, the server is no replica afterwards, has its own settings again, and has what it executed on disk.
 func (p *Player) Play(ctx context.Context, wanted binlog.Replay) ([]snapshot.Note, error) {
-	db, err := open(p.config)
-	if err != nil {
-		return nil, err
-	}
+	db := open(p.config)
 	defer db.Close()
 	r := &replay{Replay: wanted, player: p, db: db, all: wanted.From.Union(wanted.History.GTIDs)}
 	r.LeftOut = slices.Clone(r.LeftOut)
-	if err = r.run(ctx); err != nil {
+	err := r.run(ctx)
+	if err != nil {
 		err = fmt.Errorf("replay into %s: %w", p.config.Addr, err)
 	}
 	return r.notes, err

@@ -7,25 +7,15 @@ import (
 	"fmt"
 	"time"
 
-	driver "github.com/go-sql-driver/mysql"
-
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
 // connectTimeout bounds the TCP connect.
 const connectTimeout = 5 * time.Second
 
 // open returns sessions of the server's account for statements that may take long.
-func open(c mysql.Config) (*sql.DB, error) {
-	d := driver.NewConfig()
-	d.Net, d.Addr, d.User, d.TLS = "tcp", c.Addr, c.Account.User, c.TLS
-	d.Timeout = connectTimeout
-	d.Logger = &driver.NopLogger{}
-	d.InterpolateParams = true
-	d.ConnectionAttributes = "program_name:failoverd"
-	d.Params = conn.SessionSettings()
-	return sql.OpenDB(c.Account.Connector(d)), nil
+func open(c mysql.Config) *sql.DB {
+	return sql.OpenDB(c.Account.Connector(c.Login().UnlimitedConfig(connectTimeout)))
 }
 
 // variableOf is a global variable of the server, empty when it has none of that name.
@@ -45,10 +35,7 @@ func variableOf(ctx context.Context, db *sql.DB, name string) (string, error) {
 // are not logged. Since 9.6 the SQL layer enforces them, unless this is ON. For an older server its transactions show
 // it.
 func (r *Reader) nativeForeignKeys(ctx context.Context) (bool, error) {
-	db, err := open(r.config)
-	if err != nil {
-		return false, err
-	}
+	db := open(r.config)
 	defer db.Close()
 	value, err := variableOf(ctx, db, "innodb_native_foreign_keys")
 	return value == "ON", err

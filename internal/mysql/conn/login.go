@@ -65,3 +65,10 @@ func (l Login) DriverConfig() *mysqldriver.Config {
 	d.Params = defaultParams
 	return d
 }
+
+// UnlimitedConfig is DriverConfig for statements that may take long. Only the TCP connect has a limit.
+func (l Login) UnlimitedConfig(connectTimeout time.Duration) *mysqldriver.Config {
+	d := l.DriverConfig()
+	d.Timeout, d.Params = connectTimeout, SessionSettings()
+	return d
+}

@@ -77,15 +77,7 @@ func New(cfg mysql.Config, opts Options) (*Server, error) {
 
 // open opens sessions with these settings, over those of every session of failoverd.
 func (s *Server) open(settings map[string]string) (*sql.DB, error) {
-	d := driver.NewConfig()
-	d.Net, d.Addr = "tcp", s.cfg.Addr
-	d.User, d.Passwd = s.cfg.Account.User, s.cfg.Account.Password
-	d.TLS = s.cfg.TLS
-	d.Timeout = 10 * time.Second
-	d.Logger = &driver.NopLogger{}
-	d.InterpolateParams = true
-	d.ConnectionAttributes = "program_name:failoverd"
-	d.Params = conn.SessionSettings()
+	d := s.cfg.Login().UnlimitedConfig(10 * time.Second)
 	maps.Copy(d.Params, settings)
 	if err := d.Apply(driver.BeforeConnect(packetLimitFrom(d.Clone()))); err != nil {
 		return nil, err

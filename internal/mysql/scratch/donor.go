@@ -61,9 +61,7 @@ func (c Cloner) inspect(ctx context.Context) (d donor, err error) {
 func (c Cloner) ask(ctx context.Context) (donor, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, asking, fmt.Errorf("it did not answer within %s", asking))
 	defer cancel()
-	config := c.Donor.Login().DriverConfig()
-	config.Params = conn.SessionSettings()
-	db := sql.OpenDB(c.Donor.Account.Connector(config))
+	db := sql.OpenDB(c.Donor.Account.Connector(c.Donor.Login().UnlimitedConfig(conn.ConnectTimeout)))
 	defer db.Close()
 	d := donor{variables: map[string]string{}}
 	var name, value string

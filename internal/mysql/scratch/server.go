@@ -14,8 +14,6 @@ import (
 	"strings"
 	"time"
 
-	driver "github.com/go-sql-driver/mysql"
-
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
@@ -201,17 +199,11 @@ func (s *Server) start(ctx context.Context, options []string) error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("it did not answer within %s", patience))
 	defer cancel()
-	d := driver.NewConfig()
-	d.Net, d.Addr = "tcp", s.Addr()
-	d.User, d.Passwd = s.account.User, s.account.Password
-	d.Logger = &driver.NopLogger{}
-	d.InterpolateParams = true
-	d.Params = conn.SessionSettings()
 	var err error
 	if s.proc, err = startProcess(s.log(), s.in.mysqld, append([]string{"--defaults-file=" + s.config()}, options...)...); err != nil {
 		return err
 	}
-	s.db = sql.OpenDB(conn.NewConnector(d))
+	s.db = sql.OpenDB(conn.NewConnector(conn.Login{Addr: s.Addr(), Account: s.account}.UnlimitedConfig(patience)))
 	for {
 		if err = s.db.PingContext(ctx); err == nil {
 			return nil
