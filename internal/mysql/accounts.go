@@ -32,17 +32,9 @@ func (s *surveyed) readLogins(ctx context.Context, cn *sql.Conn) {
 }
 
 func loginsOf(ctx context.Context, cn *sql.Conn) (l topology.Logins, err error) {
-	rows, err := cn.QueryContext(ctx, accountsSQL)
-	if err != nil {
-		return l, err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var name string
-		var locked, active, native bool
-		if err := rows.Scan(&name, &locked, &active, &native); err != nil {
-			return l, err
-		}
+	var name string
+	var locked, active, native bool
+	err = conn.EachRow(ctx, cn, accountsSQL, []any{&name, &locked, &active, &native}, func() {
 		switch {
 		case locked:
 			l.Locked = append(l.Locked, name)
@@ -53,8 +45,8 @@ func loginsOf(ctx context.Context, cn *sql.Conn) (l topology.Logins, err error) 
 				l.Native = append(l.Native, name)
 			}
 		}
-	}
-	if err := rows.Err(); err != nil {
+	})
+	if err != nil {
 		return l, err
 	}
 	for _, list := range []*[]string{&l.Open, &l.Locked, &l.NoPlugin, &l.Native} {

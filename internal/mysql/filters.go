@@ -62,21 +62,10 @@ func partialSettings(values map[string]string) (out []string) {
 }
 
 // unloggedOf are the databases that the binary log is limited to, or leaves out.
-func unloggedOf(ctx context.Context, cn *sql.Conn) ([]string, error) {
-	rows, err := cn.QueryContext(ctx, logStatusSQL)
-	if conn.ErrorNumber(err) == conn.CodeSyntax {
-		rows, err = cn.QueryContext(ctx, oldLogStatusSQL)
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var out []string
-	for rows.Next() {
-		var file, position, only, without, executed string
-		if err := rows.Scan(&file, &position, &only, &without, &executed); err != nil {
-			return nil, err
-		}
+func unloggedOf(ctx context.Context, cn *sql.Conn) (out []string, err error) {
+	var unused, only, without string
+	into := []any{&unused, &unused, &only, &without, &unused}
+	take := func() {
 		if only != "" {
 			out = append(out, "binlog_do_db = "+only)
 		}
@@ -84,5 +73,8 @@ func unloggedOf(ctx context.Context, cn *sql.Conn) ([]string, error) {
 			out = append(out, "binlog_ignore_db = "+without)
 		}
 	}
-	return out, rows.Err()
+	if err = conn.EachRow(ctx, cn, logStatusSQL, into, take); conn.ErrorNumber(err) == conn.CodeSyntax {
+		err = conn.EachRow(ctx, cn, oldLogStatusSQL, into, take)
+	}
+	return out, err
 }

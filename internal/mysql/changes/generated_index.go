@@ -182,14 +182,7 @@ func (r *replay) dropTwins(ctx context.Context) error {
 }
 
 func (r *replay) execUnlogged(ctx context.Context, statements []string) error {
-	return r.unlogged(ctx, func(cn *sql.Conn) error {
-		for _, statement := range statements {
-			if _, err := cn.ExecContext(ctx, statement); err != nil {
-				return conn.WithoutValues(err)
-			}
-		}
-		return nil
-	})
+	return r.unlogged(ctx, func(cn *sql.Conn) error { return conn.Exec(ctx, cn, statements...) })
 }
 
 // alteredBy returns the table of an ALTER TABLE or a CREATE INDEX.

@@ -4,9 +4,7 @@ import "github.com/failoverd/failoverd/internal/snapshot/binlog"
 
 // Every statement that this package sends, with what it needs. All run since 8.0.22.
 const (
-	// SELECT on performance_schema, which everybody has for this table.
-	variableSQL = `SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_NAME = ?`
-	setsSQL     = `SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged, NOT @@GLOBAL.read_only, @@GLOBAL.super_read_only`
+	setsSQL = `SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged, NOT @@GLOBAL.read_only, @@GLOBAL.super_read_only`
 	// SELECT on performance_schema. The time of the last heartbeat is zero before the first: then its age is NULL. The named
 	// channels of a server that takes writes import into a master.
 	linkSQL = `SELECT s.SOURCE_UUID, s.SERVICE_STATE = 'ON', s.RECEIVED_TRANSACTION_SET, s.LAST_QUEUED_TRANSACTION,

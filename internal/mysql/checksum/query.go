@@ -29,11 +29,6 @@ const (
 	errExecutionTime = 3024
 )
 
-// querier is the pool, or one session.
-type querier interface {
-	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
-}
-
 // ask runs a short statement.
 func (s *server) ask(ctx context.Context, statement string) ([][]string, error) {
 	return s.query(ctx, s.db, askTimeout, statement)
@@ -95,33 +90,11 @@ func (s *server) yielding(ctx context.Context, conn *sql.Conn, statement string)
 }
 
 // query returns all values as the server sent them; NULL is empty.
-func (s *server) query(ctx context.Context, q querier, timeout time.Duration, statement string) (out [][]string, err error) {
+func (s *server) query(ctx context.Context, q conn.Querier, timeout time.Duration, statement string) ([][]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	rows, err := q.QueryContext(ctx, statement)
-	if err != nil {
-		return nil, s.explain(err)
-	}
-	defer rows.Close()
-	names, err := rows.Columns()
-	if err != nil {
-		return nil, s.explain(err)
-	}
-	values, into := make([]sql.NullString, len(names)), make([]any, len(names))
-	for i := range values {
-		into[i] = &values[i]
-	}
-	for rows.Next() {
-		if err := rows.Scan(into...); err != nil {
-			return nil, s.explain(err)
-		}
-		row := make([]string, len(values))
-		for i, v := range values {
-			row[i] = v.String
-		}
-		out = append(out, row)
-	}
-	return out, s.explain(rows.Err())
+	rows, err := conn.Texts(ctx, q, statement)
+	return rows, s.explain(err)
 }
 
 func (s *server) explain(err error) error {

@@ -32,3 +32,41 @@ func Column[T any](ctx context.Context, q Querier, query string, args ...any) (v
 	err = EachRow(ctx, q, query, []any{&value}, func() { values = append(values, value) }, args...)
 	return values, err
 }
+
+// Texts returns the result of a query whatever its columns are, each value as the server sent it. NULL is empty.
+func Texts(ctx context.Context, q Querier, query string) (all [][]string, err error) {
+	rows, err := q.QueryContext(ctx, query)
+	if err != nil {
+		return nil, WithoutValues(err)
+	}
+	defer rows.Close()
+	names, err := rows.Columns()
+	if err != nil {
+		return nil, err
+	}
+	values, into := make([]sql.NullString, len(names)), make([]any, len(names))
+	for i := range values {
+		into[i] = &values[i]
+	}
+	for rows.Next() {
+		if err := rows.Scan(into...); err != nil {
+			return nil, err
+		}
+		row := make([]string, len(values))
+		for i, v := range values {
+			row[i] = v.String
+		}
+		all = append(all, row)
+	}
+	return all, WithoutValues(rows.Err())
+}
+
+// Exec runs statements in their order, up to the first that fails.
+func Exec(ctx context.Context, cn *sql.Conn, statements ...string) error {
+	for _, statement := range statements {
+		if _, err := cn.ExecContext(ctx, statement); err != nil {
+			return WithoutValues(err)
+		}
+	}
+	return nil
+}

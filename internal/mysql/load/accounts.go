@@ -262,12 +262,7 @@ func (s *Server) grantOnNothing(ctx context.Context, cn *sql.Conn, statement str
 		do = append([]string{"CREATE DATABASE IF NOT EXISTS " + sqltext.Identifier(database)}, do...)
 		undo = "DROP DATABASE " + sqltext.Identifier(database)
 	}
-	for _, statement := range do {
-		if err := exec(ctx, cn, statement); err != nil {
-			return err
-		}
-	}
-	return exec(ctx, cn, undo)
+	return conn.Exec(ctx, cn, append(do, undo)...)
 }
 
 // others notes the accounts that the server has and the snapshot does not. On a server that was made for the restore,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -83,7 +84,7 @@ func (s *Server) checkKind(ctx context.Context, cn *sql.Conn) error {
 		return err
 	}
 	if want, known := s.job.Schema.Settings["lower_case_table_names"]; known {
-		if have, err := global(ctx, cn, "lower_case_table_names"); err != nil {
+		if have, err := variables.Global(ctx, cn, "lower_case_table_names"); err != nil {
 			return err
 		} else if have != want {
 			return fmt.Errorf("lower_case_table_names is %s, the snapshot's is %s, and it can only be set when a server is initialized",
@@ -95,14 +96,14 @@ func (s *Server) checkKind(ctx context.Context, cn *sql.Conn) error {
 
 // checkWhole refuses a server that is anything but empty and alone.
 func (s *Server) checkWhole(ctx context.Context, cn *sql.Conn, resumed bool) error {
-	if mode, err := global(ctx, cn, "gtid_mode"); err != nil {
+	if mode, err := variables.Global(ctx, cn, "gtid_mode"); err != nil {
 		return err
 	} else if mode != "ON" {
 		return fmt.Errorf("gtid_mode is %s, so its transactions cannot be identified: start it with gtid_mode=ON and "+
 			"enforce_gtid_consistency=ON", mode)
 	}
 	if s.job.Schema.Settings["partial_revokes"] == "ON" {
-		if on, err := global(ctx, cn, "partial_revokes"); err != nil {
+		if on, err := variables.Global(ctx, cn, "partial_revokes"); err != nil {
 			return err
 		} else if on != "ON" {
 			return errors.New("the snapshot has partial revokes: start it with partial_revokes=ON")
@@ -119,7 +120,7 @@ func (s *Server) checkWhole(ctx context.Context, cn *sql.Conn, resumed bool) err
 		return fmt.Errorf("%d replicas replicate from it, but a restore is not replicated: use a server without replicas", followers)
 	}
 	if s.sealed {
-		if closed, err := global(ctx, cn, "super_read_only"); err != nil {
+		if closed, err := variables.Global(ctx, cn, "super_read_only"); err != nil {
 			return err
 		} else if closed != "ON" {
 			return fmt.Errorf("snapshot %s was restored into it, and it is writable: if it is in use already, drop its database %s. "+
@@ -205,12 +206,7 @@ func versionFits(target, source string) error {
 // letIn opens the server for accounts that may write under read_only, until closeAgain.
 func (s *Server) letIn(ctx context.Context, cn *sql.Conn) error {
 	s.closed = true
-	for _, statement := range []string{fmt.Sprintf(setGlobalSQL, "super_read_only", "OFF"), fmt.Sprintf(setGlobalSQL, "read_only", "ON")} {
-		if err := exec(ctx, cn, statement); err != nil {
-			return err
-		}
-	}
-	return nil
+	return conn.Exec(ctx, cn, fmt.Sprintf(setGlobalSQL, "super_read_only", "OFF"), fmt.Sprintf(setGlobalSQL, "read_only", "ON"))
 }
 
 // closeAgain closes a server that is ours to close.
@@ -257,15 +253,6 @@ func (s *Server) resume(ctx context.Context, cn *sql.Conn) (restore.Checkpoint, 
 }
 
 func transactional(t snapshot.Table) bool { return strings.EqualFold(t.Engine, "InnoDB") }
-
-// global is a variable's value, empty where the server does not know it.
-func global(ctx context.Context, cn *sql.Conn, name string) (string, error) {
-	values, err := conn.Column[string](ctx, cn, globalSQL, name)
-	if err != nil || len(values) == 0 {
-		return "", err
-	}
-	return values[0], nil
-}
 
 func one[T any](ctx context.Context, cn *sql.Conn, query string, args ...any) (T, error) {
 	var value T

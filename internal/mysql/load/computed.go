@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -50,7 +51,7 @@ func (s *Server) zone(ctx context.Context, cn *sql.Conn) (string, error) {
 	case "", "UTC", "GMT":
 		return "", nil
 	default:
-		own, err := global(ctx, cn, "system_time_zone")
+		own, err := variables.Global(ctx, cn, "system_time_zone")
 		if own != system {
 			s.otherZone.Store(true)
 			return "", err

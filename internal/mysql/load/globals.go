@@ -39,10 +39,8 @@ func (s *Server) openFor(ctx context.Context, cn *sql.Conn, resumed bool) error 
 
 // makeState makes the database in which the server remembers this job, and the present values of the variables.
 func (s *Server) makeState(ctx context.Context, cn *sql.Conn, changed []variables.Setting) error {
-	for _, statement := range makeStateSQL {
-		if err := exec(ctx, cn, statement); err != nil {
-			return err
-		}
+	if err := conn.Exec(ctx, cn, makeStateSQL...); err != nil {
+		return err
 	}
 	have, err := variables.Globals(ctx, cn)
 	if err != nil {
@@ -84,7 +82,7 @@ func (s *Server) afterKilledReplay(ctx context.Context, cn *sql.Conn) error {
 	if err := exec(ctx, cn, stopReplicaSQL); err != nil {
 		return err
 	}
-	if id, err := global(ctx, cn, "server_id"); err != nil {
+	if id, err := variables.Global(ctx, cn, "server_id"); err != nil {
 		return err
 	} else if id != variables.ReplayServerID && !s.opts.Passing {
 		s.tell(snapshot.Note{Text: "the server was restarted during the replay, which does not sync each commit. If its machine lost " +

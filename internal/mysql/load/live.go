@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -97,7 +98,7 @@ func (l *Live) session(ctx context.Context, do func(cn *sql.Conn) error) error {
 
 // checkMaster refuses a server at which a write would fail, or be an errant transaction.
 func checkMaster(ctx context.Context, cn *sql.Conn) error {
-	closed, err := global(ctx, cn, "super_read_only")
+	closed, err := variables.Global(ctx, cn, "super_read_only")
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package load
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -200,21 +199,14 @@ func showObject(ctx context.Context, cn *sql.Conn, o snapshot.Object) (string, e
 	if err := execf(ctx, cn, useSQL, "mysql"); err != nil { // a view's names are qualified unless they are of the default database
 		return "", err
 	}
-	rows, err := cn.QueryContext(ctx, fmt.Sprintf(showObjectSQL, o.Kind, sqltext.Identifier(o.Database, o.Name)))
+	rows, err := conn.Texts(ctx, cn, fmt.Sprintf(showObjectSQL, o.Kind, sqltext.Identifier(o.Database, o.Name)))
 	if slices.Contains([]uint16{errNoSuchTable, errNotThatKind, errNoRoutine, errNoTrigger, errNoEvent}, conn.ErrorNumber(err)) {
 		return "", nil
 	} else if err != nil {
 		return "", fmt.Errorf("%s %s.%s: %w", o.Kind, o.Database, o.Name, err)
 	}
-	defer rows.Close()
-	columns, err := rows.Columns()
-	if err != nil || !rows.Next() {
-		return "", errors.Join(err, rows.Err())
+	if len(rows) == 0 {
+		return "", nil
 	}
-	texts, into := make([]sql.NullString, len(columns)), make([]any, len(columns))
-	for i := range into {
-		into[i] = &texts[i]
-	}
-	err = rows.Scan(into...)
-	return texts[statementColumn[o.Kind]].String, err
+	return rows[0][statementColumn[o.Kind]], nil
 }

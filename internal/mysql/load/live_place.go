@@ -32,10 +32,8 @@ func (l *Live) remember(ctx context.Context, cn *sql.Conn, p *placement) error {
 	if err != nil {
 		return err
 	}
-	for _, statement := range makePlanSQL {
-		if err := exec(ctx, cn, statement); err != nil {
-			return err
-		}
+	if err := conn.Exec(ctx, cn, makePlanSQL...); err != nil {
+		return err
 	}
 	return exec(ctx, cn, addPlanSQL, string(text))
 }

@@ -26,10 +26,8 @@ func (s *Server) createObjects(ctx context.Context, cn *sql.Conn) (err error) {
 	}
 	for _, name := range former {
 		defer func() { err = errors.Join(err, execf(ctx, cn, dropUserSQL, name)) }()
-		for _, statement := range []string{makeFormerSQL, allToFormerSQL} {
-			if err := execf(ctx, cn, statement, name); err != nil {
-				return fmt.Errorf("definer %s: %w", name, err)
-			}
+		if err := conn.Exec(ctx, cn, fmt.Sprintf(makeFormerSQL, name), fmt.Sprintf(allToFormerSQL, name)); err != nil {
+			return fmt.Errorf("definer %s: %w", name, err)
 		}
 	}
 	byKind := map[string][]snapshot.Object{}

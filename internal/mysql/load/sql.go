@@ -44,7 +44,6 @@ const (
 	versionSQL          = `SELECT VERSION()`
 	uuidSQL             = `SELECT @@GLOBAL.server_uuid`
 	lockSQL             = `SELECT GET_LOCK('failoverd_restore', 10)`
-	globalSQL           = `SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_NAME = ?`
 	selfSQL             = `SELECT CURRENT_USER()`
 	// databasesSQL leaves out the server's own and this restore's.
 	databasesSQL = `SELECT SCHEMA_NAME FROM information_schema.SCHEMATA

@@ -42,8 +42,10 @@ func (r rehearsal) Recompute(ctx context.Context, settings map[string]string) (w
 	if err != nil || len(tables) == 0 {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, run(context.WithoutCancel(ctx), cn, dropComputedSQL, closeServerSQL)) }()
-	if err := run(ctx, cn, append([]string{withoutLogSQL, openServerSQL}, makeComputedSQL...)...); err != nil {
+	defer func() {
+		err = errors.Join(err, conn.Exec(context.WithoutCancel(ctx), cn, dropComputedSQL, closeServerSQL))
+	}()
+	if err := conn.Exec(ctx, cn, append([]string{withoutLogSQL, openServerSQL}, makeComputedSQL...)...); err != nil {
 		return nil, err
 	}
 	for _, t := range tables {
@@ -61,7 +63,7 @@ func (r rehearsal) Recompute(ctx context.Context, settings map[string]string) (w
 
 func (t computedTable) recompute(ctx context.Context, cn *sql.Conn, zone string) (wrong []string, err error) {
 	given, all := strings.Join(t.given, ", "), strings.Join(slices.Concat(t.given, t.stored), ", ")
-	if err := run(ctx, cn,
+	if err := conn.Exec(ctx, cn,
 		fmt.Sprintf(likeComputedSQL, t.name),
 		fmt.Sprintf(sampleSQL, all, t.name, sampled, max(1, t.bytes)),
 		fmt.Sprintf(zoneSQL, zone), fmt.Sprintf(computeSQL, given), fmt.Sprintf(zoneSQL, "+00:00"),
@@ -77,7 +79,7 @@ func (t computedTable) recompute(ctx context.Context, cn *sql.Conn, zone string)
 			wrong = append(wrong, c)
 		}
 	}
-	return wrong, run(ctx, cn, forgetComputedSQL)
+	return wrong, conn.Exec(ctx, cn, forgetComputedSQL)
 }
 
 func computedTables(ctx context.Context, cn *sql.Conn) (all []computedTable, err error) {
@@ -117,18 +119,9 @@ func sourceZone(ctx context.Context, cn *sql.Conn, settings map[string]string) (
 		}
 	}
 	zone = cmp.Or(zone, "+00:00")
-	err := run(ctx, cn, fmt.Sprintf(zoneSQL, zone), fmt.Sprintf(zoneSQL, "+00:00"))
+	err := conn.Exec(ctx, cn, fmt.Sprintf(zoneSQL, zone), fmt.Sprintf(zoneSQL, "+00:00"))
 	if _, refused := errors.AsType[*driver.MySQLError](err); refused {
 		return "", nil
 	}
 	return zone, err
-}
-
-func run(ctx context.Context, cn *sql.Conn, statements ...string) error {
-	for _, statement := range statements {
-		if _, err := cn.ExecContext(ctx, statement); err != nil {
-			return conn.WithoutValues(err)
-		}
-	}
-	return nil
 }

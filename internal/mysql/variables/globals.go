@@ -21,8 +21,17 @@ const (
 	ValueSQL = `IF(VARIABLE_NAME = 'init_connect', @@GLOBAL.init_connect, VARIABLE_VALUE)`
 	// GlobalsSQL reads the name and value of each global variable.
 	GlobalsSQL   = `SELECT LOWER(VARIABLE_NAME), COALESCE(` + ValueSQL + `, '') FROM performance_schema.global_variables`
+	globalSQL    = `SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_NAME = ?`
 	setGlobalSQL = `SET GLOBAL %s = %s`
 )
+
+// Global reads one global variable, which every account may. It is empty where the server does not know it.
+func Global(ctx context.Context, server conn.Querier, name string) (value string, err error) {
+	if err := conn.EachRow(ctx, server, globalSQL, []any{&value}, func() {}, name); err != nil {
+		return "", fmt.Errorf("server variable %s: %w", name, err)
+	}
+	return value, nil
+}
 
 // Globals reads a server's global variables. One that is DISABLED since its start is left out, for it cannot be set.
 func Globals(ctx context.Context, server Server) (map[string]string, error) {
