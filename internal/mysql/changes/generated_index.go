@@ -150,18 +150,12 @@ func (r *replay) regenerating(ctx context.Context, i index) ([]string, error) {
 	if err := r.db.QueryRowContext(ctx, fmt.Sprintf(showCreateSQL, table)).Scan(&name, &create); err != nil {
 		return nil, err
 	}
-	list := func(names []string) (quoted string) {
-		for _, name := range names {
-			quoted += sqltext.Identifier(name) + ","
-		}
-		return strings.TrimSuffix(quoted, ",")
-	}
 	keys, _ := sqltext.ForeignKeys(create)
 	for _, key := range keys {
-		if strings.EqualFold(list(key.Columns)+",", i.columns) {
+		if columns := sqltext.Identifiers(key.Columns, ","); strings.EqualFold(columns+",", i.columns) {
 			twin := twinPrefix + rand.Text()
-			return []string{fmt.Sprintf(twinKeySQL, table, sqltext.Identifier(i.name), twin, list(key.Columns),
-				sqltext.Identifier(cmp.Or(key.ParentDatabase, i.table.Database), key.Parent), list(key.ParentColumns)),
+			return []string{fmt.Sprintf(twinKeySQL, table, sqltext.Identifier(i.name), twin, columns,
+				sqltext.Identifier(cmp.Or(key.ParentDatabase, i.table.Database), key.Parent), sqltext.Identifiers(key.ParentColumns, ",")),
 				fmt.Sprintf(dropForeignKeySQL, table, twin)}, nil
 		}
 	}

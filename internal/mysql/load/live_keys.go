@@ -26,15 +26,8 @@ func foreignKeys(table snapshot.TableID, d definition) (keys []foreignKey) {
 func (k foreignKey) add() string { return fmt.Sprintf(alterSQL, quoteID(k.Child), k.clause()) }
 
 func (k foreignKey) clause() string {
-	list := func(columns []string) string {
-		quoted := make([]string, len(columns))
-		for i, column := range columns {
-			quoted[i] = sqltext.Identifier(column)
-		}
-		return strings.Join(quoted, ", ")
-	}
-	clause := fmt.Sprintf("ADD CONSTRAINT %s FOREIGN KEY (%s) REFERENCES %s (%s)", sqltext.Identifier(k.Name), list(k.Columns),
-		quoteID(k.Parent), list(k.ParentColumns))
+	clause := fmt.Sprintf("ADD CONSTRAINT %s FOREIGN KEY (%s) REFERENCES %s (%s)", sqltext.Identifier(k.Name),
+		sqltext.Identifiers(k.Columns, ", "), quoteID(k.Parent), sqltext.Identifiers(k.ParentColumns, ", "))
 	if k.OnDelete != "" {
 		clause += " ON DELETE " + string(k.OnDelete)
 	}

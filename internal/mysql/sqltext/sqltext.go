@@ -4,12 +4,15 @@ package sqltext
 import "strings"
 
 // Identifier quotes a name; several parts become a qualified one: `shop`.`orders`.
-func Identifier(parts ...string) string {
-	quoted := make([]string, len(parts))
-	for i, part := range parts {
-		quoted[i] = "`" + strings.ReplaceAll(part, "`", "``") + "`"
+func Identifier(parts ...string) string { return Identifiers(parts, ".") }
+
+// Identifiers quotes each name, and joins them.
+func Identifiers(names []string, separator string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = "`" + strings.ReplaceAll(name, "`", "``") + "`"
 	}
-	return strings.Join(quoted, ".")
+	return strings.Join(quoted, separator)
 }
 
 // Name is the name that an identifier of a statement stands for, quoted or not. Double quotes are those of ANSI_QUOTES.

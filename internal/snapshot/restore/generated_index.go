@@ -20,11 +20,7 @@ func keptGeneratedIndex(d Difference, want, have snapshot.Schema) (note snapshot
 	}
 	var columns []string // of each foreign key, as an index lists them
 	for _, key := range cascade.KeysOf(d.id, source.Create) {
-		quoted := make([]string, len(key.Columns))
-		for i, column := range key.Columns {
-			quoted[i] = sqltext.Identifier(column)
-		}
-		columns = append(columns, "("+strings.Join(quoted, ","))
+		columns = append(columns, "("+sqltext.Identifiers(key.Columns, ","))
 	}
 	source, wanted := cutIndexes(source, columns)
 	restored, had := cutIndexes(restored, columns)
