@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"strings"
 )
 
 // Schema is everything of a server but its rows: what a restore creates.
@@ -102,6 +103,11 @@ type TableID struct {
 }
 
 func (t TableID) String() string { return t.Database + "." + t.Name }
+
+// Lower returns the name in lower case, as a server with lower_case_table_names=1 keeps it.
+func (t TableID) Lower() TableID {
+	return TableID{strings.ToLower(t.Database), strings.ToLower(t.Name)}
+}
 
 // Column is a column whose values are stored.
 type Column struct {

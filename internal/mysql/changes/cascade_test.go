@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -63,4 +64,16 @@ func TestAStatementReachesOnlyTheTablesThatItNames(t *testing.T) {
 		assert.Equal(t, []snapshot.TableID{schema.Tables[place].ID()}, tablesOf(event.Query{Text: statement, Database: "a"}, named, &schema),
 			statement)
 	}
+}
+
+func TestUpdateOfAnyColumnReachesTheChildOfAGeneratedOne(t *testing.T) {
+	const create = "CREATE TABLE `t` (FOREIGN KEY (`a`) REFERENCES `Parent` (`%s`) ON UPDATE CASCADE)"
+	parent := snapshot.Table{Name: "Parent", Columns: []snapshot.Column{{Name: "ID", Wire: snapshot.WireTiny},
+		{Name: "price", Wire: snapshot.WireTiny}}}
+	c := newCascades([]snapshot.Table{parent, {Name: "OfStored", Create: fmt.Sprintf(create, "id")},
+		{Name: "OfGenerated", Create: fmt.Sprintf(create, "total")}})
+	require.NoError(t, c.noteUpdate(&parent, []byte{0, 1, 1}, []byte{0, 1, 2}))
+	assert.Equal(t, []snapshot.TableID{{Name: "OfGenerated"}}, c.reached())
+	require.NoError(t, c.noteUpdate(&parent, []byte{0, 1, 1}, []byte{0, 2, 1}))
+	assert.ElementsMatch(t, []snapshot.TableID{{Name: "OfGenerated"}, {Name: "OfStored"}}, c.reached())
 }

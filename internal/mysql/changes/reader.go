@@ -185,7 +185,7 @@ func (g *gatherer) statement(q event.Query) {
 	}
 	clear(g.layouts)
 	for _, id := range tablesOf(q, r, &g.schema) {
-		g.cascades.redefined[folded(id)] = true
+		g.cascades.redefined[id.Lower()] = true
 		g.changed.For(id).ReadWhole("it may have been changed by " + head(q))
 	}
 }
@@ -284,7 +284,7 @@ func (g *gatherer) result() snapshot.Changed {
 		return snapshot.Changed{Whole: g.changed.Whole, ReadBytes: g.changed.ReadBytes, Warnings: g.changed.Warnings}
 	}
 	if g.unlogged {
-		for _, id := range g.cascades.reached(g.schema.Tables) {
+		for _, id := range g.cascades.reached() {
 			g.changed.For(id).ReadWhole("its foreign keys may have changed rows, which servers before 9.6 do not log")
 		}
 	}

@@ -53,14 +53,14 @@ func (g *gatherer) firstRow(table *snapshot.Table, e *replication.RowsEvent, ima
 }
 
 func (g *gatherer) warnOfReplacement(parent *snapshot.Table, inserted []byte) {
-	for _, key := range g.cascades.keys[folded(parent.ID())] {
-		isAgain := func(deleted []byte) bool { return agreeIn(key.referred, parent, deleted, inserted) }
-		if !key.deletes && !key.clears || !slices.ContainsFunc(g.replacements.deleted, isAgain) {
+	for _, key := range g.cascades.graph[parent.ID().Lower()] {
+		isAgain := func(deleted []byte) bool { return agreeIn(key.ParentColumns, parent, deleted, inserted) }
+		if !key.OnDelete.ChangesRows() || !slices.ContainsFunc(g.replacements.deleted, isAgain) {
 			continue
 		}
 		warning := fmt.Sprintf("table %s may differ from the master's, in this snapshot and in later ones: a REPLACE in %s cascaded "+
 			"to it at this server. MySQL 9.7 does that at replicas and not at their source. Compare the servers with "+
-			"\"failoverd verify\". INSERT … ON DUPLICATE KEY UPDATE avoids it", key.child, parent.ID())
+			"\"failoverd verify\". INSERT … ON DUPLICATE KEY UPDATE avoids it", g.cascades.tables[key.Child][0].ID(), parent.ID())
 		if !slices.Contains(g.changed.Warnings, warning) {
 			g.changed.Warnings = append(g.changed.Warnings, warning)
 		}
@@ -75,7 +75,8 @@ func agreeIn(columns []string, t *snapshot.Table, a, b []byte) bool {
 	ofA, errA := snapshot.SplitRow(a, t.Wires(), nil)
 	ofB, errB := snapshot.SplitRow(b, t.Wires(), nil)
 	for i, c := range t.Columns {
-		if errA == nil && errB == nil && slices.Contains(columns, strings.ToLower(c.Name)) && !bytes.Equal(ofA[i], ofB[i]) {
+		named := slices.ContainsFunc(columns, func(name string) bool { return strings.EqualFold(name, c.Name) })
+		if errA == nil && errB == nil && named && !bytes.Equal(ofA[i], ofB[i]) {
 			return false
 		}
 	}

@@ -73,9 +73,9 @@ func TestTableWithUnclearForeignKeysIsReachedByEveryCascade(t *testing.T) {
 	tables := []snapshot.Table{{Name: "child", Create: "CREATE TABLE `child` (FOREIGN KEY (`a`) REFERENCES `p` (`i`) ON DELETE LATER)"},
 		{Name: "grandchild", Create: "CREATE TABLE `grandchild` (FOREIGN KEY (`a`) REFERENCES `child` (`i`) ON DELETE CASCADE)"}}
 	c := newCascades(tables)
-	assert.Empty(t, c.reached(tables))
+	assert.Empty(t, c.reached())
 	c.noteDelete(snapshot.TableID{Name: "p"})
-	assert.Len(t, c.reached(tables), 2)
+	assert.Len(t, c.reached(), 2)
 }
 
 func TestLoggedStatementsReachTheirTables(t *testing.T) {

@@ -104,7 +104,7 @@ func (c databaseCopy) dottedIn(tokens []sqltext.Token) (all []dotted) {
 			continue
 		}
 		if c.folds {
-			id = snapshot.TableID{Database: strings.ToLower(id.Database), Name: strings.ToLower(id.Name)}
+			id = id.Lower()
 		}
 		before, called, bracket := tokens[i-1], tokens[i-1].Is("CALL"), sqltext.Begins(tokens[i+3:], "(")
 		member := called || bracket || sqltext.Begins(tokens[i+3:], ".") || before.Is("JOIN", "INTO") || before.Is("FROM") && !fromValue

@@ -16,17 +16,25 @@ type Key struct {
 	Child, Parent          snapshot.TableID
 	Columns, ParentColumns []string
 	OnDelete, OnUpdate     sqltext.Action
+	// Generated says that one of ParentColumns is, so that an update of any column may change it. The user of a Graph sets it.
+	Generated bool
 }
 
 // KeysOf returns the foreign keys in a table's SHOW CREATE TABLE.
-func KeysOf(table snapshot.TableID, create string) (keys []Key) {
-	found, _ := sqltext.ForeignKeys(create) // the server's own text is never unclear
+func KeysOf(table snapshot.TableID, create string) []Key {
+	keys, _ := ReadKeys(table, create) // the server's own text is never unclear
+	return keys
+}
+
+// ReadKeys is KeysOf for those who must not miss a key. If certain is false, the table may have others.
+func ReadKeys(table snapshot.TableID, create string) (keys []Key, certain bool) {
+	found, certain := sqltext.ForeignKeys(create)
 	for _, k := range found {
 		keys = append(keys, Key{Name: k.Name, Child: table, Columns: k.Columns, ParentColumns: k.ParentColumns,
 			Parent:   snapshot.TableID{Database: cmp.Or(k.ParentDatabase, table.Database), Name: k.Parent},
 			OnDelete: k.OnDelete, OnUpdate: k.OnUpdate})
 	}
-	return keys
+	return keys, certain
 }
 
 // Graph has the foreign keys that change rows, by their parents.
@@ -76,32 +84,40 @@ type Change struct {
 	Deletes bool
 }
 
-// Follow returns what foreign keys may do to other tables after a change, over any number of levels, the nearest first.
-// An update counts as one of every column.
-func (g Graph) Follow(first Change) (reached []Change) {
-	type cause struct {
-		Change
-		column string // the updated one, in lower case; empty for any
-	}
-	causes := []cause{{Change: first}}
-	add := func(c cause) {
-		if !slices.Contains(causes, c) {
-			causes = append(causes, c)
+// Cause is a Change with the column that is updated. Column is in lower case, and empty for any.
+type Cause struct {
+	Change
+	Column string
+}
+
+// Follow returns what foreign keys may do to other tables after a change. An update counts as one of every column.
+func (g Graph) Follow(first Change) []Change {
+	return slices.DeleteFunc(g.Reach([]Cause{{Change: first}}), func(c Change) bool { return c.Table == first.Table })
+}
+
+// Reach returns what foreign keys may do after the causes, over any number of levels, the nearest first.
+func (g Graph) Reach(causes []Cause) (reached []Change) {
+	causes = slices.Clone(causes)
+	followed, listed := map[Cause]bool{}, map[Change]bool{}
+	add := func(c Cause) {
+		if !followed[c] {
+			causes, followed[c] = append(causes, c), true
 		}
-		if c.Table != first.Table && !slices.Contains(reached, c.Change) {
-			reached = append(reached, c.Change)
+		if !listed[c.Change] {
+			reached, listed[c.Change] = append(reached, c.Change), true
 		}
 	}
 	for i := 0; i < len(causes); i++ {
 		c := causes[i]
-		isUpdated := func(column string) bool { return c.column == "" || c.column == strings.ToLower(column) }
+		isUpdated := func(column string) bool { return c.Column == "" || c.Column == strings.ToLower(column) }
 		for _, k := range g[c.Table] {
 			switch {
 			case c.Deletes && k.OnDelete == sqltext.Cascade:
-				add(cause{Change: Change{k.Child, true}})
-			case c.Deletes && k.OnDelete.ChangesRows(), !c.Deletes && k.OnUpdate.ChangesRows() && slices.ContainsFunc(k.ParentColumns, isUpdated):
+				add(Cause{Change: Change{k.Child, true}})
+			case c.Deletes && k.OnDelete.ChangesRows(),
+				!c.Deletes && k.OnUpdate.ChangesRows() && (k.Generated || slices.ContainsFunc(k.ParentColumns, isUpdated)):
 				for _, column := range k.Columns {
-					add(cause{Change{k.Child, false}, strings.ToLower(column)})
+					add(Cause{Change{k.Child, false}, strings.ToLower(column)})
 				}
 			}
 		}

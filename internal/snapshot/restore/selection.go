@@ -48,12 +48,9 @@ func (s Selection) Folded(settings map[string]string) Selection {
 	if settings["lower_case_table_names"] != "1" {
 		return s
 	}
-	lower := func(id snapshot.TableID) snapshot.TableID {
-		return snapshot.TableID{Database: strings.ToLower(id.Database), Name: strings.ToLower(id.Name)}
-	}
-	folded := Selection{As: lower(s.As), Replace: s.Replace}
+	folded := Selection{As: s.As.Lower(), Replace: s.Replace}
 	for _, id := range s.Tables {
-		folded.Tables = append(folded.Tables, lower(id))
+		folded.Tables = append(folded.Tables, id.Lower())
 	}
 	for _, name := range s.Databases {
 		folded.Databases = append(folded.Databases, strings.ToLower(name))

@@ -105,7 +105,7 @@ func droppedConstraints(statement string) (names []string) {
 // kept returns a name as the server keeps it.
 func (k Keys) kept(id snapshot.TableID) snapshot.TableID {
 	if k.folds {
-		return snapshot.TableID{Database: strings.ToLower(id.Database), Name: strings.ToLower(id.Name)}
+		return id.Lower()
 	}
 	return id
 }

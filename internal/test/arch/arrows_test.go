@@ -75,7 +75,7 @@ var arrows = map[string][]string{
 	"mysql/load": {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
 		"mysql/variables", "snapshot/cascade"},
 	"mysql/changes": {"topology", "snapshot", "snapshot/binlog", "mysql", "mysql/conn", "mysql/jsondoc",
-		"mysql/variables", "mysql/sqltext", "mysql/event", "mysql/errant"},
+		"mysql/variables", "mysql/sqltext", "mysql/event", "mysql/errant", "snapshot/cascade"},
 	"mysql/scratch": {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext",
 		"mysql/variables", "mysql/local", "deploy", "host/capacity", "host/owned"},
 	"mysql/checksum": {"topology", "verify", "mysql", "mysql/conn", "mysql/sqltext"},
