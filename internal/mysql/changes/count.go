@@ -1,23 +1,18 @@
 package changes
 
-import (
-	gomysql "github.com/go-mysql-org/go-mysql/mysql"
-	"github.com/go-mysql-org/go-mysql/replication"
-)
+import "github.com/go-mysql-org/go-mysql/replication"
 
 // CountRows counts the rows in the images of a rows event, without decoding their values. It needs only the event's table
 // map. partial says that the event is a PARTIAL_UPDATE_ROWS_EVENT.
 func CountRows(e *replication.RowsEvent, images []byte, partial bool) (rows int64, err error) {
-	columns := make([]logColumn, e.Table.ColumnCount)
-	for i := range columns {
-		columns[i] = logColumn{storage: e.Table.ColumnType[i], meta: int(e.Table.ColumnMeta[i])}
-		if columns[i].storage == gomysql.MYSQL_TYPE_STRING {
-			columns[i].unfold()
-		}
+	l := layout{columns: make([]logColumn, e.Table.ColumnCount)} // none has a place, so none is decoded
+	for i := range l.columns {
+		l.columns[i] = logColumnOf(e.Table, i)
 	}
+	var empty []byte
 	for ; len(images) > 0; rows++ {
 		before := len(images)
-		if images, err = skipImage(images, columns, e.ColumnBitmap1); err != nil {
+		if empty, images, err = l.next(empty[:0], images, e.ColumnBitmap1); err != nil {
 			return rows, err
 		}
 		if partial {
@@ -32,7 +27,7 @@ func CountRows(e *replication.RowsEvent, images []byte, partial bool) (rows int6
 			images = images[size:]
 		}
 		if e.ColumnBitmap2 != nil {
-			if images, err = skipImage(images, columns, e.ColumnBitmap2); err != nil {
+			if empty, images, err = l.next(empty[:0], images, e.ColumnBitmap2); err != nil {
 				return rows, err
 			}
 		}
@@ -41,33 +36,4 @@ func CountRows(e *replication.RowsEvent, images []byte, partial bool) (rows int6
 		}
 	}
 	return max(rows, 1), nil // with binlog_row_image=MINIMAL, a row of defaults has no bytes
-}
-
-// skipImage returns what follows the first image. present is the bitmap of the columns that it has.
-func skipImage(image []byte, columns []logColumn, present []byte) ([]byte, error) {
-	logged := 0
-	for i := range columns {
-		if bit(present, i) {
-			logged++
-		}
-	}
-	if len(image) < (logged+7)/8 {
-		return nil, errImage
-	}
-	nulls, rest := image[:(logged+7)/8], image[(logged+7)/8:]
-	at := 0
-	for i := range columns {
-		if !bit(present, i) {
-			continue
-		}
-		if at++; bit(nulls, at-1) {
-			continue
-		}
-		prefix, size := columns[i].size(rest)
-		if size < 0 || prefix+size > len(rest) {
-			return nil, errImage
-		}
-		rest = rest[prefix+size:]
-	}
-	return rest, nil
 }

@@ -50,7 +50,7 @@ func newLayout(t snapshot.Table, m *replication.TableMapEvent) (*layout, error) 
 	l := &layout{table: t, wires: t.Wires(), fields: make([][]byte, len(t.Columns))}
 	found := 0
 	for i := range int(m.ColumnCount) {
-		c := logColumn{storage: m.ColumnType[i], meta: int(m.ColumnMeta[i]), place: -1}
+		c := logColumnOf(m, i)
 		if names == nil {
 			c.place = i
 		}
@@ -58,9 +58,6 @@ func newLayout(t snapshot.Table, m *replication.TableMapEvent) (*layout, error) 
 			if names != nil && column.Name == names[i] {
 				c.place = place
 			}
-		}
-		if c.storage == gomysql.MYSQL_TYPE_STRING {
-			c.unfold()
 		}
 		if c.place >= 0 {
 			found++
@@ -78,6 +75,15 @@ func newLayout(t snapshot.Table, m *replication.TableMapEvent) (*layout, error) 
 		return nil, fmt.Errorf("the binary log has %d of the table's %d columns", found, len(t.Columns))
 	}
 	return l, nil
+}
+
+// logColumnOf returns a column of a table map, without a place.
+func logColumnOf(m *replication.TableMapEvent, i int) logColumn {
+	c := logColumn{storage: m.ColumnType[i], meta: int(m.ColumnMeta[i]), place: -1}
+	if c.storage == gomysql.MYSQL_TYPE_STRING {
+		c.unfold()
+	}
+	return c
 }
 
 // unfold finds what a column that is logged as STRING really is, and its length: the
