@@ -11,6 +11,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
@@ -140,15 +141,7 @@ func (w *rowWriter) text(i int, v string) string {
 }
 
 // The ids of MySQL's collations, information_schema.COLLATIONS.
-func isUTF8(id uint64) bool {
-	switch {
-	case id == 11, id == 65, // ascii
-		id == 33, id == 76, id == 83, id >= 192 && id <= 223, // utf8mb3
-		id == 45, id == 46, id >= 224 && id <= 247, id >= 255 && id <= 323: // utf8mb4
-		return true
-	}
-	return false
-}
+func isUTF8(id uint64) bool { return id == 11 || id == 65 || event.IsUTF8(uint16(id)) } // the first two are ascii
 
 func isLatin1(id uint64) bool {
 	return slices.Contains([]uint64{5, 8, 15, 31, 47, 48, 49, 94}, id)

@@ -63,14 +63,14 @@ func (v StatusVars) Mode() sqltext.Mode {
 		return sqltext.Mode{Unknown: true}
 	}
 	return sqltext.Mode{ANSIQuotes: bits&ansiQuotes != 0, NoBackslashEscapes: bits&noBackslashEscapes != 0,
-		OtherCharset: !isUTF8(binary.LittleEndian.Uint16(sets))}
+		OtherCharset: !IsUTF8(binary.LittleEndian.Uint16(sets))}
 }
 
 // ClearDefaultEncryption sets default_table_encryption to OFF, in place.
 func (v StatusVars) ClearDefaultEncryption() { clear(v.value(defaultTableEncryption)) }
 
-// isUTF8 knows the collations of utf8mb3 and utf8mb4 by their IDs in information_schema.COLLATIONS.
-func isUTF8(id uint16) bool {
+// IsUTF8 knows the collations of utf8mb3 and utf8mb4 by their IDs in information_schema.COLLATIONS.
+func IsUTF8(id uint16) bool {
 	return id == 33 || id == 45 || id == 46 || id == 76 || id == 83 || 192 <= id && id <= 247 || 255 <= id && id <= 323
 }
 
