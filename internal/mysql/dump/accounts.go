@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
@@ -16,7 +17,7 @@ func readAccounts(ctx context.Context, s *session) ([]snapshot.Account, error) {
 	if err != nil {
 		return nil, fmt.Errorf("accounts: %w", err)
 	}
-	byName(rows)
+	slices.SortFunc(rows, slices.Compare)
 	roles, err := s.rows(ctx, defaultRolesSQL)
 	if err != nil {
 		return nil, fmt.Errorf("default roles: %w", err)

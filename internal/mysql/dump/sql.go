@@ -147,24 +147,21 @@ ORDER BY t.TABLE_SCHEMA, t.TABLE_NAME, c.CONSTRAINT_NAME`
 	membersSQL     = `SELECT HEX(v) FROM %s ORDER BY n`
 	dropMembersSQL = `DROP TEMPORARY TABLE %s`
 
-	// viewsSQL and createViewSQL. Privilege: SHOW VIEW, SELECT.
-	viewsSQL = `SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES
+	// viewsSQL lists kind, database and name, as do the three after it. Privilege: SHOW VIEW, SELECT.
+	viewsSQL = `SELECT 'view', TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES
 WHERE TABLE_TYPE = 'VIEW' AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`
-	createViewSQL = `SHOW CREATE VIEW %s`
 
 	// routinesSQL and what follows. Privilege: SHOW_ROUTINE, EVENT, TRIGGER. Triggers come
 	// in the order in which they fire.
-	routinesSQL = `SELECT ROUTINE_SCHEMA, ROUTINE_NAME, ROUTINE_TYPE FROM information_schema.ROUTINES
+	routinesSQL = `SELECT LOWER(ROUTINE_TYPE), ROUTINE_SCHEMA, ROUTINE_NAME FROM information_schema.ROUTINES
 WHERE ROUTINE_TYPE IN ('FUNCTION', 'PROCEDURE') AND ROUTINE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`
-	createRoutineSQL = `SHOW CREATE %s %s`
-	triggersSQL      = `SELECT TRIGGER_SCHEMA, TRIGGER_NAME FROM information_schema.TRIGGERS
+	triggersSQL = `SELECT 'trigger', TRIGGER_SCHEMA, TRIGGER_NAME FROM information_schema.TRIGGERS
 WHERE TRIGGER_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
 ORDER BY EVENT_OBJECT_SCHEMA, EVENT_OBJECT_TABLE, ACTION_TIMING, EVENT_MANIPULATION, ACTION_ORDER`
-	createTriggerSQL = `SHOW CREATE TRIGGER %s`
-	eventsSQL        = `SELECT EVENT_SCHEMA, EVENT_NAME, STATUS LIKE '%SIDE\_DISABLED' AND ORIGINATOR <> @@GLOBAL.server_id
+	eventsSQL = `SELECT 'event', EVENT_SCHEMA, EVENT_NAME, STATUS LIKE '%SIDE\_DISABLED' AND ORIGINATOR <> @@GLOBAL.server_id
 FROM information_schema.EVENTS
 WHERE EVENT_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`
-	createEventSQL = `SHOW CREATE EVENT %s`
+	createObjectSQL = `SHOW CREATE %s %s`
 
 	// accountsSQL lists users and roles but those that every server makes by itself.
 	// Privilege: SELECT on mysql.
