@@ -23,7 +23,7 @@ func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 		return nil, err
 	}
 	var done restore.Checkpoint
-	err := s.session(ctx, func(cn *sql.Conn) error {
+	err := s.namedSession(ctx, func(cn *sql.Conn) error {
 		resumed, err := s.check(ctx, cn)
 		if err != nil {
 			return err
@@ -43,7 +43,7 @@ func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("server %s: %w", s.cfg.Addr, err)
+		return nil, err
 	}
 	s.db.SetMaxIdleConns(0) // a session keeps the max_allowed_packet that it began with
 	s.db.SetMaxIdleConns(s.opts.Workers + 1)
@@ -146,16 +146,8 @@ func (s *Server) checkWhole(ctx context.Context, cn *sql.Conn, resumed bool) err
 
 // isResumed looks for an unfinished restore, and refuses another than ours.
 func (s *Server) isResumed(ctx context.Context, cn *sql.Conn) (bool, error) {
-	there, err := one[int](ctx, cn, stateThereSQL)
-	if err != nil || there == 0 {
-		return false, err
-	}
-	var id string
-	err = cn.QueryRowContext(ctx, stateJobSQL).Scan(&id, &s.sealed)
-	if errors.Is(err, sql.ErrNoRows) {
-		return false, nil
-	}
-	if err != nil {
+	id, err := s.rememberedJob(ctx, cn)
+	if err != nil || id == "" {
 		return false, err
 	}
 	if id != s.job.ID {
@@ -165,26 +157,24 @@ func (s *Server) isResumed(ctx context.Context, cn *sql.Conn) (bool, error) {
 	return true, nil
 }
 
+// rememberedJob reads the job of an unfinished restore, empty without one, and whether that is sealed.
+func (s *Server) rememberedJob(ctx context.Context, cn *sql.Conn) (id string, err error) {
+	there, err := one[int](ctx, cn, stateThereSQL)
+	if err != nil || there == 0 {
+		return "", err
+	}
+	err = conn.EachRow(ctx, cn, stateJobSQL, []any{&id, &s.sealed}, func() {})
+	return id, err
+}
+
 // Unfinished returns the snapshot of an earlier restore into the server that did not finish, empty when there is none.
 func Unfinished(ctx context.Context, cfg mysql.Config) (id string, err error) {
-	s, err := New(cfg, Options{})
-	if err != nil {
-		return "", err
-	}
-	db, err := s.open(nil)
-	if err != nil {
-		return "", err
-	}
-	defer db.Close()
-	var there int
-	if err = db.QueryRowContext(ctx, stateThereSQL).Scan(&there); err == nil && there > 0 {
-		err = db.QueryRowContext(ctx, stateJobSQL).Scan(&id, &s.sealed)
-	}
-	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return "", fmt.Errorf("server %s: %w", cfg.Addr, err)
-	}
+	err = plainSession(ctx, cfg, Options{}, func(s *Server, cn *sql.Conn) (err error) {
+		id, err = s.rememberedJob(ctx, cn)
+		return err
+	})
 	id, _, _ = strings.Cut(id, " ") // what is left out follows it
-	return id, nil
+	return id, err
 }
 
 // versionFits refuses what is older than the server that the snapshot was taken

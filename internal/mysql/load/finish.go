@@ -19,16 +19,13 @@ func (s *Server) Finish(ctx context.Context) (notes []snapshot.Note, err error) 
 	if s.sealed {
 		return s.notes, s.finished(ctx)
 	}
-	err = s.session(ctx, func(cn *sql.Conn) error {
+	err = s.namedSession(ctx, func(cn *sql.Conn) error {
 		if err := s.complete(ctx, cn); err != nil {
 			return err
 		}
 		return s.seal(ctx, cn)
 	})
-	if err != nil {
-		return s.notes, fmt.Errorf("server %s: %w", s.cfg.Addr, err)
-	}
-	return s.notes, nil
+	return s.notes, err
 }
 
 // complete makes everything that is not a table or its rows.
@@ -151,7 +148,7 @@ func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
 
 // Forget removes what Keep left. The server stays closed.
 func (s *Server) Forget(ctx context.Context) error {
-	err := s.session(ctx, func(cn *sql.Conn) error {
+	return s.namedSession(ctx, func(cn *sql.Conn) error {
 		if err := s.letIn(ctx, cn); err != nil {
 			return err
 		}
@@ -160,8 +157,4 @@ func (s *Server) Forget(ctx context.Context) error {
 		}
 		return s.closeAgain(ctx, cn)
 	})
-	if err != nil {
-		return fmt.Errorf("server %s: %w", s.cfg.Addr, err)
-	}
-	return nil
 }

@@ -50,7 +50,7 @@ func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.
 		return nil, false, err
 	}
 	if err = server.connect(ctx); err == nil {
-		err = l.session(ctx, func(cn *sql.Conn) (err error) {
+		err = l.server.namedSession(ctx, func(cn *sql.Conn) (err error) {
 			if err := checkMaster(ctx, cn); err != nil {
 				return err
 			}
@@ -88,14 +88,6 @@ func (l *Live) tell(notes ...snapshot.Note) {
 	}
 }
 
-// session runs do on a session of its own, and names the server in an error.
-func (l *Live) session(ctx context.Context, do func(cn *sql.Conn) error) error {
-	if err := l.server.session(ctx, do); err != nil {
-		return fmt.Errorf("server %s: %w", l.server.cfg.Addr, err)
-	}
-	return nil
-}
-
 // checkMaster refuses a server at which a write would fail, or be an errant transaction.
 func checkMaster(ctx context.Context, cn *sql.Conn) error {
 	closed, err := variables.Global(ctx, cn, "super_read_only")
@@ -121,7 +113,7 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 	if err := errors.Join(s.db.Close(), s.connect(ctx)); err != nil { // the sessions get the job's settings
 		return nil, err
 	}
-	return restore.Checkpoint{}, l.session(ctx, func(cn *sql.Conn) error {
+	return restore.Checkpoint{}, l.server.namedSession(ctx, func(cn *sql.Conn) error {
 		if err := checkMaster(ctx, cn); err != nil {
 			return err
 		}
@@ -181,17 +173,17 @@ func databaseAs(d snapshot.Database, name string) string {
 
 // Create implements restore.Target. All keys are made at once: to add them to a full table would hold up every replica.
 func (l *Live) Create(ctx context.Context, t snapshot.Table, _ int64) error {
-	return l.session(ctx, func(cn *sql.Conn) error { return l.server.createTable(ctx, cn, l.work[t.ID()], false) })
+	return l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.server.createTable(ctx, cn, l.work[t.ID()], false) })
 }
 
 // Load implements restore.Target, in many small transactions.
 func (l *Live) Load(ctx context.Context, t snapshot.Table, _ string, rows restore.Rows) error {
-	return l.session(ctx, func(cn *sql.Conn) error { return l.server.putPortions(ctx, cn, "", l.work[t.ID()], rows) })
+	return l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.server.putPortions(ctx, cn, "", l.work[t.ID()], rows) })
 }
 
 // Apply implements restore.Target, in many small transactions.
 func (l *Live) Apply(ctx context.Context, t snapshot.Table, _ string, deletes, upserts restore.Rows) error {
-	return l.session(ctx, func(cn *sql.Conn) error {
+	return l.server.namedSession(ctx, func(cn *sql.Conn) error {
 		if deletes != nil {
 			if err := l.server.deletePortions(ctx, cn, l.work[t.ID()], deletes); err != nil {
 				return err
@@ -215,7 +207,7 @@ func (l *Live) Index(context.Context, snapshot.Table) error { return nil }
 // Finish implements restore.Target. It puts the tables in place, and makes their keys and triggers, and the other objects.
 func (l *Live) Finish(ctx context.Context) ([]snapshot.Note, error) {
 	s := l.server
-	err := l.session(ctx, func(cn *sql.Conn) error {
+	err := l.server.namedSession(ctx, func(cn *sql.Conn) error {
 		p, err := l.prepare(ctx, cn)
 		if err != nil {
 			return err
@@ -249,7 +241,7 @@ func (l *Live) Close() (err error) {
 	if l.work != nil && !l.placing {
 		ctx, cancel := context.WithTimeout(context.Background(), cleanTimeout)
 		defer cancel()
-		if err = l.session(ctx, func(cn *sql.Conn) error { return dropWork(ctx, cn) }); err != nil {
+		if err = l.server.namedSession(ctx, func(cn *sql.Conn) error { return dropWork(ctx, cn) }); err != nil {
 			err = fmt.Errorf("the databases %s… stay until the next restore of a table: %w", workPrefix, err)
 		}
 	}

@@ -220,7 +220,7 @@ type killedLive struct {
 }
 
 func (k killedLive) Finish(ctx context.Context) ([]snapshot.Note, error) {
-	return nil, k.session(ctx, func(cn *sql.Conn) error {
+	return nil, k.server.namedSession(ctx, func(cn *sql.Conn) error {
 		p, err := k.prepare(ctx, cn)
 		if err == nil && k.steps >= 0 {
 			p.After, p.Triggers = p.After[:min(k.steps, len(p.After))], p.Triggers[:max(0, min(1, k.steps-len(p.After)))]

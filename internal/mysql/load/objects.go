@@ -199,17 +199,12 @@ func (s *Server) formerDefiners(ctx context.Context, cn *sql.Conn) (names []stri
 // SleepingEvents notes which events of a restored server do not run when it is opened,
 // because they came by replication: those of a snapshot that does not know what they are
 // at the master, and those that were made or altered after it.
-func SleepingEvents(ctx context.Context, cfg mysql.Config) ([]snapshot.Note, error) {
-	s, err := New(cfg, Options{})
-	if err != nil {
-		return nil, err
-	}
-	db, err := s.open(nil)
-	if err != nil {
-		return nil, err
-	}
-	defer db.Close()
-	return sleepingEvents(ctx, db)
+func SleepingEvents(ctx context.Context, cfg mysql.Config) (notes []snapshot.Note, err error) {
+	err = plainSession(ctx, cfg, Options{}, func(_ *Server, cn *sql.Conn) (err error) {
+		notes, err = sleepingEvents(ctx, cn)
+		return err
+	})
+	return notes, err
 }
 
 func sleepingEvents(ctx context.Context, q conn.Querier) ([]snapshot.Note, error) {

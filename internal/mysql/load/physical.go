@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"database/sql"
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -18,22 +19,12 @@ func CompareSettings(ctx context.Context, cfg mysql.Config, schema snapshot.Sche
 	return settleWith(ctx, cfg, schema, Options{})
 }
 
-func settleWith(ctx context.Context, cfg mysql.Config, schema snapshot.Schema, opts Options) ([]snapshot.Note, error) {
-	s, err := New(cfg, opts)
-	if err != nil {
-		return nil, err
-	}
-	db, err := s.open(nil)
-	if err != nil {
-		return nil, err
-	}
-	defer db.Close()
-	cn, err := db.Conn(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer cn.Close()
-	s.job.Schema = schema
-	err = s.settle(ctx, cn)
-	return s.notes, err
+func settleWith(ctx context.Context, cfg mysql.Config, schema snapshot.Schema, opts Options) (notes []snapshot.Note, err error) {
+	err = plainSession(ctx, cfg, opts, func(s *Server, cn *sql.Conn) error {
+		s.job.Schema = schema
+		err := s.settle(ctx, cn)
+		notes = s.notes
+		return err
+	})
+	return notes, err
 }

@@ -161,6 +161,27 @@ func (s *Server) session(ctx context.Context, do func(cn *sql.Conn) error) error
 	return nil
 }
 
+// namedSession is session that names the server in an error.
+func (s *Server) namedSession(ctx context.Context, do func(cn *sql.Conn) error) error {
+	if err := s.session(ctx, do); err != nil {
+		return fmt.Errorf("server %s: %w", s.cfg.Addr, err)
+	}
+	return nil
+}
+
+// plainSession runs do on a session without the settings of a job.
+func plainSession(ctx context.Context, cfg mysql.Config, opts Options, do func(*Server, *sql.Conn) error) error {
+	s, err := New(cfg, opts)
+	if err != nil {
+		return err
+	}
+	if s.db, err = s.open(nil); err != nil {
+		return err
+	}
+	defer s.db.Close()
+	return s.namedSession(ctx, func(cn *sql.Conn) error { return do(s, cn) })
+}
+
 func exec(ctx context.Context, cn *sql.Conn, statement string, args ...any) error {
 	_, err := cn.ExecContext(ctx, statement, args...)
 	return conn.WithoutValues(err)
