@@ -184,9 +184,8 @@ func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []waitingG
 // has here. Otherwise it is noted.
 func (s *Server) grant(ctx context.Context, cn *sql.Conn, w waitingGrant) error {
 	err := exec(ctx, cn, w.statement)
-	m := onTable.FindStringSubmatch(w.statement)
-	stale := conn.ErrorNumber(err) == errNoSuchTable && m != nil &&
-		!holds(s.job, snapshot.TableID{Database: sqltext.Name(m[1]), Name: sqltext.Name(m[2])})
+	table, _, isOnTable := tableOfGrant(w.statement)
+	stale := conn.ErrorNumber(err) == errNoSuchTable && isOnTable && !holds(s.job, table)
 	if n := conn.ErrorNumber(err); n == errNoSuchTable || n == errNoSuchColumn || n == errBadField {
 		err = s.grantOnNothing(ctx, cn, w.statement, err)
 	}
@@ -228,39 +227,41 @@ var (
 	columnNames = regexp.MustCompile("(?s)\\(((?:`(?:[^`]|``)+`(?:, )?)+)\\)")
 )
 
+// tableOfGrant returns the table that a grant is on, and the quoted columns that it names.
+func tableOfGrant(statement string) (id snapshot.TableID, columns []string, found bool) {
+	m := onTable.FindStringSubmatchIndex(statement)
+	if m == nil {
+		return id, nil, false
+	}
+	for _, list := range columnNames.FindAllStringSubmatch(statement[:m[0]], -1) {
+		columns = append(columns, splitList(list[1])...)
+	}
+	return snapshot.TableID{Database: sqltext.Name(statement[m[2]:m[3]]), Name: sqltext.Name(statement[m[4]:m[5]])}, columns, true
+}
+
+// stubTable is the statement that makes a table with these quoted columns, for a view or a grant that outlived it.
+func stubTable(id snapshot.TableID, columns []string) string {
+	columns = append(columns, "`failoverd`")
+	slices.SortFunc(columns, func(a, b string) int { return strings.Compare(strings.ToLower(a), strings.ToLower(b)) })
+	return fmt.Sprintf(stubTableSQL, quoteID(id), strings.Join(slices.CompactFunc(columns, strings.EqualFold), " INT, ")+" INT")
+}
+
 // grantOnNothing repeats a grant on a table that is gone: its grants outlived it, and
 // count again for a table of the same name. A table is made for as long as it takes.
 func (s *Server) grantOnNothing(ctx context.Context, cn *sql.Conn, statement string, cause error) error {
-	m := onTable.FindStringSubmatchIndex(statement)
-	if m == nil {
+	id, columns, found := tableOfGrant(statement)
+	if !found {
 		return cause
 	}
-	database, table := sqltext.Name(statement[m[2]:m[3]]), sqltext.Name(statement[m[4]:m[5]])
-	id := snapshot.TableID{Database: database, Name: table}
-	if there, err := one[int](ctx, cn, tableThereSQL, database, table); err != nil {
+	if there, err := one[int](ctx, cn, tableThereSQL, id.Database, id.Name); err != nil {
 		return err
 	} else if there > 0 {
 		return cause // it is there, and lacks a column that is gone
 	}
-	columns := map[string]bool{"`failoverd`": true}
-	for _, list := range columnNames.FindAllStringSubmatch(statement[:m[0]], -1) {
-		for name := range strings.SplitSeq(list[1], ", ") {
-			columns[name] = true
-		}
-	}
-	var names []string
-	for name := range columns {
-		names = append(names, name+" INT")
-	}
-	known := false
-	for _, d := range s.job.Schema.Databases {
-		known = known || d.Name == database
-	}
-	do := []string{fmt.Sprintf(stubTableSQL, quoteID(id), strings.Join(names, ", ")), statement}
-	undo := "DROP TABLE " + quoteID(id)
-	if !known {
-		do = append([]string{"CREATE DATABASE IF NOT EXISTS " + sqltext.Identifier(database)}, do...)
-		undo = "DROP DATABASE " + sqltext.Identifier(database)
+	do, undo := []string{stubTable(id, columns), statement}, "DROP TABLE "+quoteID(id)
+	if !slices.ContainsFunc(s.job.Schema.Databases, func(d snapshot.Database) bool { return d.Name == id.Database }) {
+		do = append([]string{"CREATE DATABASE IF NOT EXISTS " + sqltext.Identifier(id.Database)}, do...)
+		undo = "DROP DATABASE " + sqltext.Identifier(id.Database)
 	}
 	return conn.Exec(ctx, cn, append(do, undo)...)
 }

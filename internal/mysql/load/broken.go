@@ -42,7 +42,7 @@ func (s *Server) createBroken(ctx context.Context, cn *sql.Conn, v snapshot.Obje
 		text = text[strings.Index(text, ": ")+2:]
 		if m := lacksTable.FindStringSubmatch(text); number == errNoSuchTable && m != nil {
 			id := snapshot.TableID{Database: m[1], Name: m[2]}
-			if err := execf(ctx, cn, stubTableSQL, quoteID(id), "`failoverd` INT"); err != nil {
+			if err := exec(ctx, cn, stubTable(id, nil)); err != nil {
 				return made
 			}
 			stubs = append(stubs, id)

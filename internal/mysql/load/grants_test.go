@@ -22,3 +22,9 @@ func TestGrantsAreCutIntoTheirParts(t *testing.T) {
 		renamed("GRANT SET_USER_ID ON *.* TO `u`@`%`"))
 	assert.Empty(t, renamed("GRANT SELECT ON *.* TO `u`@`%`"))
 }
+
+func TestStubOfAGrantHasEachColumnOnce(t *testing.T) {
+	id, columns, found := tableOfGrant("GRANT SELECT (`a, b`, `c`), UPDATE (`C`, `Failoverd`) ON `d`.`t` TO `u`@`%`")
+	assert.True(t, found)
+	assert.Equal(t, "CREATE TABLE `d`.`t` (`a, b` INT, `c` INT, `Failoverd` INT)", stubTable(id, columns))
+}

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
@@ -10,11 +11,12 @@ import (
 // keyJoin describes the temporary table k through which a delta finds the rows to delete in table t.
 type keyJoin struct {
 	keys snapshot.Table // its columns
-	// names lists them, and on is the condition of the join.
-	names, on string
+	// create makes it, and delete deletes the rows of t whose keys it has.
+	create, delete string
 }
 
-func keyJoinOf(t snapshot.Table) keyJoin {
+// keyJoinOf takes the quoted name of the temporary table.
+func keyJoinOf(t snapshot.Table, temporary string) keyJoin {
 	keys := snapshot.Table{Create: t.Create}
 	var names, equal []string
 	for _, i := range t.Key {
@@ -26,5 +28,6 @@ func keyJoinOf(t snapshot.Table) keyJoin {
 		}
 		names, equal = append(names, name), append(equal, "t."+name+" = "+value)
 	}
-	return keyJoin{keys: keys, names: strings.Join(names, ", "), on: strings.Join(equal, " AND ")}
+	return keyJoin{keys: keys, create: fmt.Sprintf(makeKeysSQL, temporary, strings.Join(names, ", "), quoteID(t.ID())),
+		delete: fmt.Sprintf(deleteKeysSQL, temporary, quoteID(t.ID()), sqltext.Identifier(t.KeyName), strings.Join(equal, " AND "))}
 }

@@ -58,27 +58,24 @@ func (s *Server) putPortions(ctx context.Context, cn *sql.Conn, replace string, 
 
 // deletePortions deletes the rows that have these keys. The keys go through a temporary table, as in Apply.
 func (s *Server) deletePortions(ctx context.Context, cn *sql.Conn, t snapshot.Table, deletes restore.Rows) error {
-	join, doomed := keyJoinOf(t), sqltext.Identifier(t.Database, "failoverd_doomed_keys")
+	doomed := sqltext.Identifier(t.Database, "failoverd_doomed_keys")
+	join := keyJoinOf(t, doomed)
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil { // aliases want one
 		return err
 	}
-	if err := execf(ctx, cn, makeLiveKeysSQL, doomed, join.names, quoteID(t.ID())); err != nil {
+	if err := exec(ctx, cn, join.create); err != nil {
 		return err
 	}
 	err := inPortions(deletes, func(portion restore.Rows) error {
 		if err := s.infile(ctx, cn, "", doomed, join.keys, portion); err != nil {
 			return err
 		}
-		if err := execf(ctx, cn, deleteByKeysSQL, doomed, quoteID(t.ID()), sqltext.Identifier(t.KeyName),
-			join.on); err != nil {
-			return err
-		}
-		return execf(ctx, cn, emptyKeysSQL, doomed)
+		return conn.Exec(ctx, cn, join.delete, fmt.Sprintf(emptyKeysSQL, doomed))
 	})
 	if err != nil {
 		return err
 	}
-	return execf(ctx, cn, dropSQL, "TEMPORARY TABLE", doomed)
+	return execf(ctx, cn, dropKeysSQL, doomed)
 }
 
 // insertLines does what LOAD DATA would do with the rows' text, its fields and its SET clause, by one INSERT or REPLACE. LOAD DATA

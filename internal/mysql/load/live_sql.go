@@ -61,12 +61,10 @@ var makePlanSQL = []string{
 
 // Rows, and how tables get into place.
 const (
-	insertSQL       = "%s INTO %s (%s) VALUES "
-	parameterSQL    = "CAST(? AS BINARY)"
-	packetLimitSQL  = "SELECT @@SESSION.max_allowed_packet"
-	makeLiveKeysSQL = `CREATE TEMPORARY TABLE %s ENGINE = InnoDB AS SELECT %s FROM %s LIMIT 0`
-	deleteByKeysSQL = `DELETE t FROM %s k STRAIGHT_JOIN %s t FORCE INDEX (%s) ON %s`
-	emptyKeysSQL    = `DELETE FROM %s`
+	insertSQL      = "%s INTO %s (%s) VALUES "
+	parameterSQL   = "CAST(? AS BINARY)"
+	packetLimitSQL = "SELECT @@SESSION.max_allowed_packet"
+	emptyKeysSQL   = `DELETE FROM %s`
 	// impatientSQL is the least that the server takes. Others queue behind a session that waits for a table.
 	impatientSQL  = "SET lock_wait_timeout = 1"
 	patientSQL    = "SET lock_wait_timeout = 60"

@@ -2,7 +2,6 @@ package load
 
 import (
 	"bytes"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -94,9 +93,8 @@ func TestDeltaDeletesByNumberWhereMembersReadAlike(t *testing.T) {
 	mysqltest.AsRoot(t, target, "SET GLOBAL read_only = OFF", "CREATE DATABASE a", "SET sql_mode = ''",
 		"CREATE TABLE a.t (r ENUM('?', '?'), id INT, PRIMARY KEY (r, id))",
 		"INSERT INTO a.t VALUES (1, 1), (2, 1), (1, 2), (2, 2)", "CREATE TABLE a.k LIKE a.t", "INSERT INTO a.k VALUES (2, 1)")
-	join := keyJoinOf(snapshot.Table{Key: []int{0, 1},
-		Columns: []snapshot.Column{{Name: "r", Kind: "enum", Type: "enum('?','?')", Charset: "utf8mb4"}, {Name: "id", Kind: "int"}}})
-	statement := fmt.Sprintf(strings.ReplaceAll(deleteKeysSQL, keysTable, "a.k"), "a.t", "`PRIMARY`", join.on)
-	mysqltest.AsRoot(t, target, "USE a", statement)
+	join := keyJoinOf(snapshot.Table{Database: "a", Name: "t", KeyName: "PRIMARY", Key: []int{0, 1},
+		Columns: []snapshot.Column{{Name: "r", Kind: "enum", Type: "enum('?','?')", Charset: "utf8mb4"}, {Name: "id", Kind: "int"}}}, "a.k")
+	mysqltest.AsRoot(t, target, "USE a", join.delete)
 	assert.Equal(t, []string{"1/1", "1/2", "2/2"}, words(t, target, "SELECT CONCAT(r + 0, '/', id) FROM a.t ORDER BY 1"))
 }

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -101,18 +102,11 @@ func (s *Server) createObject(ctx context.Context, cn *sql.Conn, o snapshot.Obje
 	if err := execf(ctx, cn, dropSQL, strings.ToUpper(o.Kind), sqltext.Identifier(o.Name)); err != nil {
 		return err
 	}
-	client := cmp.Or(o.Charset, "utf8mb4")
-	zone := cmp.Or(o.TimeZone, "+00:00")
-	collation := cmp.Or(o.Collation, "utf8mb4_0900_ai_ci")
 	restore, err := collate(ctx, cn, o)
 	if err != nil {
 		return err
 	}
-	at := "DEFAULT"
-	if !s.job.At.IsZero() {
-		at = fmt.Sprintf("%.6f", float64(s.job.At.UnixMicro())/1e6)
-	}
-	made := execf(ctx, cn, clientsSQL, o.SQLMode, client, collation, zone, at)
+	made := exec(ctx, cn, makerSession(o, s.job.At))
 	if made == nil {
 		made = exec(ctx, cn, awake(o))
 	}
@@ -125,6 +119,16 @@ func (s *Server) createObject(ctx context.Context, cn *sql.Conn, o snapshot.Obje
 		}
 	}
 	return made
+}
+
+// makerSession is the statement that gives a session the settings of an object's maker, and sets its clock unless now is zero.
+func makerSession(o snapshot.Object, now time.Time) string {
+	timestamp := "DEFAULT"
+	if !now.IsZero() {
+		timestamp = fmt.Sprintf("%.6f", float64(now.UnixMicro())/1e6)
+	}
+	return fmt.Sprintf(clientsSQL, o.SQLMode, cmp.Or(o.Charset, "utf8mb4"), cmp.Or(o.Collation, "utf8mb4_0900_ai_ci"),
+		cmp.Or(o.TimeZone, "+00:00"), timestamp)
 }
 
 // awake is the statement of an object; that of an event that sleeps only because it

@@ -36,15 +36,15 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
 	}
 	return s.session(ctx, func(cn *sql.Conn) error {
-		join := keyJoinOf(t)
+		join := keyJoinOf(t, keysTable)
 		if deletes != nil {
 			if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil { // aliases want one
 				return err
 			}
-			if err := exec(ctx, cn, dropKeysSQL); err != nil {
+			if err := execf(ctx, cn, dropKeysSQL, keysTable); err != nil {
 				return err
 			}
-			if err := execf(ctx, cn, makeKeysSQL, join.names, quoteID(t.ID())); err != nil {
+			if err := exec(ctx, cn, join.create); err != nil {
 				return err
 			}
 		}
@@ -54,8 +54,7 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 					if err := s.infile(ctx, cn, "", keysTable, join.keys, deletes); err != nil {
 						return err
 					}
-					gone := fmt.Sprintf(deleteKeysSQL, quoteID(t.ID()), sqltext.Identifier(t.KeyName), join.on)
-					if err := exec(ctx, cn, gone); err != nil {
+					if err := exec(ctx, cn, join.delete); err != nil {
 						return err
 					}
 				}
@@ -68,7 +67,7 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 		if err != nil || deletes == nil {
 			return err
 		}
-		return exec(ctx, cn, dropKeysSQL)
+		return execf(ctx, cn, dropKeysSQL, keysTable)
 	})
 }
 

@@ -217,10 +217,7 @@ func (w *scriptWriter) stopgap(there, remove string, create ...string) {
 func (w *scriptWriter) stopgapTable(id snapshot.TableID, columns []string) {
 	database := sqltext.Identifier(id.Database)
 	w.stopgap(fmt.Sprintf(databaseThereSQL, sqltext.Line(id.Database)), "DROP DATABASE "+database, "CREATE DATABASE "+database)
-	columns = append(columns, "`failoverd`")
-	slices.SortFunc(columns, func(a, b string) int { return strings.Compare(strings.ToLower(a), strings.ToLower(b)) })
-	items := strings.Join(slices.CompactFunc(columns, strings.EqualFold), " INT, ") + " INT"
-	w.stopgap(tableThere(id), fmt.Sprintf(dropTableSQL, quoteID(id)), fmt.Sprintf(stubTableSQL, quoteID(id), items))
+	w.stopgap(tableThere(id), fmt.Sprintf(dropTableSQL, quoteID(id)), stubTable(id, columns))
 }
 
 func (w *scriptWriter) removeStopgaps() {

@@ -60,13 +60,8 @@ func (w *scriptWriter) grants(late bool) {
 	for _, a := range w.job.Schema.Accounts {
 		for _, statement := range a.Grants {
 			waits := indexUnquoted(statement, " ON PROCEDURE ") >= 0 || indexUnquoted(statement, " ON FUNCTION ") >= 0
-			if m := onTable.FindStringSubmatchIndex(statement); m != nil {
-				id := snapshot.TableID{Database: sqltext.Name(statement[m[2]:m[3]]), Name: sqltext.Name(statement[m[4]:m[5]])}
+			if id, columns, found := tableOfGrant(statement); found {
 				if waits = !tables[id]; waits && late {
-					var columns []string
-					for _, list := range columnNames.FindAllStringSubmatch(statement[:m[0]], -1) {
-						columns = append(columns, splitList(list[1])...)
-					}
 					w.stopgapTable(id, columns)
 				}
 			}

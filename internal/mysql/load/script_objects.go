@@ -87,8 +87,7 @@ func (w *scriptWriter) object(o snapshot.Object) {
 	if own != "" {
 		w.statement("ALTER DATABASE " + database + " COLLATE " + o.DatabaseCollation)
 	}
-	w.statement(fmt.Sprintf(clientsSQL, o.SQLMode, cmp.Or(o.Charset, "utf8mb4"), cmp.Or(o.Collation, "utf8mb4_0900_ai_ci"),
-		cmp.Or(o.TimeZone, "+00:00"), fmt.Sprintf("%.6f", float64(w.job.At.UnixMicro())/1e6)))
+	w.statement(makerSession(o, w.job.At))
 	w.compound(awake(o))
 	w.statement(oursSQL)
 	if own != "" {

@@ -87,15 +87,14 @@ func (w *scriptWriter) deltas(t snapshot.Table, rows restore.TableRows) error {
 		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
 	}
 	const doomed = scriptDatabase + ".doomed_keys"
-	join := keyJoinOf(t)
-	ours := strings.NewReplacer(keysTable, doomed)
+	join := keyJoinOf(t, doomed)
 	for _, d := range rows.Deltas {
-		w.statement(fmt.Sprintf(ours.Replace(makeKeysSQL), join.names, quoteID(t.ID())))
+		w.statement(join.create)
 		if err := w.insert("INSERT", doomed, join.keys, d.Deletes); err != nil {
 			return err
 		}
-		w.statement(fmt.Sprintf(ours.Replace(deleteKeysSQL), quoteID(t.ID()), sqltext.Identifier(t.KeyName), join.on))
-		w.statement(ours.Replace(dropKeysSQL))
+		w.statement(join.delete)
+		w.statement(fmt.Sprintf(dropKeysSQL, doomed))
 		if err := w.insert("REPLACE", quoteID(t.ID()), t, d.Upserts); err != nil {
 			return err
 		}

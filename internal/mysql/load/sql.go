@@ -129,9 +129,9 @@ const (
 	// keysSQL makes an empty table with the key's columns, so that rows are compared
 	// with values of their own type and collation.
 	keysTable     = stateDatabase + ".doomed_keys"
-	makeKeysSQL   = `CREATE TEMPORARY TABLE ` + keysTable + ` ENGINE = InnoDB AS SELECT %s FROM %s LIMIT 0`
-	dropKeysSQL   = `DROP TEMPORARY TABLE IF EXISTS ` + keysTable
-	deleteKeysSQL = `DELETE t FROM ` + keysTable + ` k STRAIGHT_JOIN %s t FORCE INDEX (%s) ON %s`
+	makeKeysSQL   = `CREATE TEMPORARY TABLE %s ENGINE = InnoDB AS SELECT %s FROM %s LIMIT 0`
+	dropKeysSQL   = `DROP TEMPORARY TABLE IF EXISTS %s`
+	deleteKeysSQL = `DELETE t FROM %s k STRAIGHT_JOIN %s t FORCE INDEX (%s) ON %s`
 )
 
 // Objects. The text of one is bytes of the character set that its maker's session had.
