@@ -142,7 +142,7 @@ func (b *base) plans(schema Schema) []tablePlan {
 	for i, t := range schema.Tables {
 		choice, parent := &b.choices[i], b.tables[t.ID()]
 		plan := &plans[i]
-		plan.Way, plan.Why = string(choice.Way), choice.Why
+		plan.Way, plan.Why = choice.Way, choice.Why
 		switch choice.Way {
 		case BySame, ByDelta:
 			plan.Pieces, plan.Deltas, plan.Total = []piece{{Keep: parent.Data.Chunks}}, parent.Data.Deltas, &choice.Summary

@@ -39,23 +39,6 @@ func WriteDelta(ctx context.Context, packer *Packer, rows []ChangedRow) ([]Delta
 	return deltas, nil
 }
 
-// writeChunks writes rows that came to a table without a key: nothing tells them
-// from rows that were there, so they are chunks and no delta.
-func writeChunks(ctx context.Context, packer *Packer, rows []ChangedRow) (chunks []Chunk, err error) {
-	piece := deltaPiece{}
-	for i, row := range rows {
-		piece.add(row)
-		if len(piece.plain) < deltaBytes && i < len(rows)-1 {
-			continue
-		}
-		if piece.chunk.Ref, err = packer.Add(ctx, piece.plain); err != nil {
-			return nil, err
-		}
-		chunks, piece = append(chunks, piece.chunk), deltaPiece{plain: piece.plain[:0]}
-	}
-	return chunks, nil
-}
-
 type deltaPiece struct {
 	plain    []byte
 	chunk    Chunk

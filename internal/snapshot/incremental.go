@@ -47,19 +47,16 @@ type Parent struct {
 // advance takes a choice in, so that the next changes can be chosen for. The rows of a delta are stored at once, and of the
 // others only the places of their chunks are remembered. So memory does not grow with the number of changed rows.
 func (p *Parent) advance(ctx context.Context, packer *Packer, choice Choice) error {
-	switch {
-	case choice.Way == ByDelta && len(p.Table.Key) == 0: // rows that came are chunks like others
-		added, err := writeChunks(ctx, packer, choice.Rows)
-		if err != nil {
-			return fmt.Errorf("store the new rows of %s: %w", p.Table.ID(), err)
-		}
-		p.Data.Chunks = append(p.Data.Chunks, added...)
-	case choice.Way == ByDelta:
+	if choice.Way == ByDelta {
 		deltas, err := WriteDelta(ctx, packer, choice.Rows)
 		if err != nil {
 			return fmt.Errorf("store the changed rows of %s: %w", p.Table.ID(), err)
 		}
-		p.Data.Deltas = append(p.Data.Deltas, deltas...)
+		if len(p.Table.Key) == 0 { // rows only came, and nothing tells them from those that were there: they are chunks like others
+			p.Data.Chunks = append(p.Data.Chunks, TableData{Deltas: deltas}.pieces()...)
+		} else {
+			p.Data.Deltas = append(p.Data.Deltas, deltas...)
+		}
 	}
 	choice.Rows = nil
 	p.Summary, p.settled = choice.Summary, choice
@@ -259,13 +256,7 @@ func againstDelta(table Table, parent *Parent, added int64) string {
 	}
 	bytes, small := added, 0
 	for _, delta := range parent.Data.Deltas {
-		size := int64(0)
-		for _, c := range []*Chunk{delta.Deletes, delta.Upserts} {
-			if c != nil {
-				size += c.Raw
-			}
-		}
-		if bytes += size; size < deltaBytes/2 {
+		if bytes += delta.Raw(); delta.Raw() < deltaBytes/2 {
 			small++
 		}
 	}

@@ -150,5 +150,8 @@ type Delta struct {
 	Touches [][2]int `json:"touches,omitempty"`
 }
 
+// Raw returns the bytes of its canonical rows and keys.
+func (d Delta) Raw() int64 { return deref(d.Deletes).Raw + deref(d.Upserts).Raw }
+
 // RowKey is a value of a Seekable table's key: a decimal number for each of its columns.
 type RowKey []string

@@ -13,12 +13,10 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// The ways in which a table is taken.
-const wayWhole = "whole"
-
 // tablePlan is how a table is taken. Without pieces it is read whole.
 type tablePlan struct {
-	Way, Why string
+	Way Way
+	Why string
 	// Pieces are, in the order of the key, chunks to keep and ranges to read.
 	Pieces []piece
 	Deltas []Delta
@@ -161,7 +159,7 @@ func (d *reading) run(ctx context.Context, plans []tablePlan) (Catalog, error) {
 func (d *reading) order(ctx context.Context, plans []tablePlan, jobs chan<- job) error {
 	var order []int
 	for i, plan := range plans {
-		if plan.Way == wayWhole || plan.reads() > 0 {
+		if plan.Way == ByWhole || plan.reads() > 0 {
 			order = append(order, i)
 		} else if err := d.begin(ctx, i, plan); err != nil { // the server may change it from now on
 			return err
@@ -178,7 +176,7 @@ func (d *reading) order(ctx context.Context, plans []tablePlan, jobs chan<- job)
 	})
 	for _, i := range order {
 		plan := &plans[i]
-		if plan.Way == wayWhole {
+		if plan.Way == ByWhole {
 			n := min(d.point.Estimate(d.tables[i])/rangeBytes+1, mostRanges)
 			ranges, err := d.point.Ranges(ctx, d.tables[i], int(n))
 			if err != nil {

@@ -116,7 +116,7 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 	reading := newReading(r, m.ID, point, schema)
 	plans := make([]tablePlan, len(schema.Tables))
 	for i := range plans {
-		plans[i].Way = wayWhole
+		plans[i].Way = ByWhole
 	}
 	m.FullAt = m.Point
 	deltas := NewPacker(r.Store, r.Codec, reading.prefix+"d-")
@@ -232,7 +232,7 @@ func finish(ctx context.Context, r TakeRequest, before *base, m *Manifest, schem
 func (m *Manifest) sum(catalog Catalog, plans []tablePlan) {
 	m.Tables = make([]TableSummary, len(catalog.Tables))
 	for i, t := range catalog.Tables {
-		s := TableSummary{TableID: t.TableID, Way: plans[i].Way, Why: plans[i].Why}
+		s := TableSummary{TableID: t.TableID, Way: string(plans[i].Way), Why: plans[i].Why}
 		for _, c := range t.Chunks {
 			s.Rows += c.Rows
 			s.Bytes += c.Raw

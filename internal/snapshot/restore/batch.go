@@ -40,12 +40,7 @@ func chunkBatches(chunks []snapshot.Chunk) []batch {
 func deltaBatches(deltas []snapshot.Delta) []batch {
 	batches := make([]batch, len(deltas))
 	for i := range deltas {
-		batches[i] = batch{name: fmt.Sprintf("delta %d", i), delta: &deltas[i]}
-		for _, c := range []*snapshot.Chunk{deltas[i].Deletes, deltas[i].Upserts} {
-			if c != nil {
-				batches[i].bytes += c.Raw
-			}
-		}
+		batches[i] = batch{name: fmt.Sprintf("delta %d", i), delta: &deltas[i], bytes: deltas[i].Raw()}
 	}
 	return batches
 }
