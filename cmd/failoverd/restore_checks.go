@@ -66,7 +66,7 @@ func failedCheck(err error, product string, choice restore.Choice, r restoreFlag
 		}
 	case errors.Is(err, restore.ErrResumed), errors.Is(err, restore.ErrPoint) && first != "":
 		e.hint = first + "give the same command again"
-	case inReplay || !restore.IsDamage(err):
+	case inReplay || !snapshot.IsDamage(err):
 		return nil
 	case choice.Earlier == "":
 		e.hint = fmt.Sprintf("there is no earlier snapshot. \"failoverd backup verify %s %s\" lists the damage, and --table restores the "+
@@ -77,7 +77,7 @@ func failedCheck(err error, product string, choice restore.Choice, r restoreFlag
 	if r.into+r.dir == "" {
 		e.hint = "nothing was exported: " + e.hint
 	}
-	if first != "" && restore.IsDamage(err) {
+	if first != "" && snapshot.IsDamage(err) {
 		e.hint += ". If you can repair the store instead, run the same command again to continue"
 	}
 	return e

@@ -65,7 +65,7 @@ func (h Holdings) Reach(m snapshot.Manifest) time.Time {
 				if !has.Contains(span.From) || m.Started.Before(log.Damaged) {
 					continue
 				}
-				if until = latest(until, span.Until); !has.Contains(span.To) {
+				if until = binlog.Later(until, span.Until); !has.Contains(span.To) {
 					has, grown = has.Union(span.To), true
 				}
 			}
@@ -93,7 +93,7 @@ func (h Holdings) Restorable() wire.Restorable {
 		r.Oldest, r.Newest = cmp.Or(r.Oldest, m.Point), m.Point
 		switch last := len(r.Windows) - 1; {
 		case last >= 0 && !m.Point.After(r.Windows[last].To):
-			r.Windows[last].To = latest(until, r.Windows[last].To)
+			r.Windows[last].To = binlog.Later(until, r.Windows[last].To)
 		case until.After(m.Point):
 			r.Windows = append(r.Windows, wire.Window{From: m.Point, To: until})
 		default:

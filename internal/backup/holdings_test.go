@@ -111,3 +111,15 @@ func TestShipperExtendsListedWindow(t *testing.T) {
 	assert.Equal(t, l.restorable(), extended)
 	assert.Equal(t, before, survey.Holdings.Restorable().Windows)
 }
+
+func TestSurveyCountsSnapshotThatOnlyOneStoreHasDamaged(t *testing.T) {
+	l := lived(t)
+	held, _ := l.reader.List(t.Context())
+	near, far := l.writer.Places[0].Store, l.writer.Places[1].Store
+	require.NoError(t, snapshot.Replicate(t.Context(), near, far, l.writer.Codec, "shop", held[0].ID))
+	require.NoError(t, snapshot.MarkDamage(t.Context(), near, "shop",
+		snapshot.VerifyReport{ID: held[0].ID, Damages: []snapshot.Damage{{What: "a piece is cut off"}}}))
+	surveyed := (&Runner{Repository: l.writer}).Survey(t.Context()).Holdings.Restorable()
+	assert.Equal(t, held[0].Point, surveyed.Oldest)
+	assert.Equal(t, l.restorable(), surveyed)
+}

@@ -25,7 +25,7 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 	for _, p := range c.prompt().Places {
 		report := wire.StoreReport{Name: p.Name, AgeMs: -1, ShippedMs: -1}
 		manifests, errs := c.prompt().ListIn(ctx, p)
-		held, unread = withSnapshots(held, manifests), append(unread, errs...)
+		held, unread = snapshot.WithListed(held, p.Name, manifests), append(unread, errs...)
 		for _, err := range errs {
 			report.Error = err.Error()
 		}
@@ -78,17 +78,6 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 	s.Holdings = readHoldings(ctx, c.prompt(), held, unread, c.extentIn)
 	s.Days = days.since(now.Add(-calendarLength))
 	return s
-}
-
-// withSnapshots adds the snapshots of another store, and keeps the oldest first.
-func withSnapshots(held []snapshot.StoredSnapshot, manifests []snapshot.Manifest) []snapshot.StoredSnapshot {
-	for _, m := range manifests {
-		if !slices.ContainsFunc(held, func(h snapshot.StoredSnapshot) bool { return h.ID == m.ID }) {
-			held = append(held, snapshot.StoredSnapshot{Manifest: m})
-		}
-	}
-	slices.SortStableFunc(held, func(a, b snapshot.StoredSnapshot) int { return a.Point.Compare(b.Point) })
-	return held
 }
 
 // extents are the listings of the stores' binary logs. One takes hundreds of requests, so the shippers tell what was added since.

@@ -59,13 +59,13 @@ func (s *witnessedSource) staleness(ctx context.Context, about snapshot.About) (
 	added := about.GTIDs
 	for _, m := range slices.Backward(s.before) {
 		if about.GTIDs.Contains(m.GTIDs) {
-			added, stale.Current = added.Minus(m.GTIDs), latest(stale.Current, m.Point.Add(time.Millisecond))
+			added, stale.Current = added.Minus(m.GTIDs), binlog.Later(stale.Current, m.Point.Add(time.Millisecond))
 			break
 		}
 	}
 	added = added.Minus(server.Local)
 	committed, err := binlog.LastCommit(ctx, s.log, server.Executed, added)
-	switch stale.Current = latest(stale.Current, committed); {
+	switch stale.Current = binlog.Later(stale.Current, committed); {
 	case err != nil:
 		return nil, err
 	case committed.IsZero() && !added.Empty(): // the Point must not be before a transaction of the snapshot
@@ -108,11 +108,4 @@ func (p witnessedPoint) About() snapshot.About {
 	about := p.Point.About()
 	about.Stale = p.stale
 	return about
-}
-
-func latest(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }

@@ -23,10 +23,7 @@ func LoadCatalog(ctx context.Context, store object.Store, codec *Codec, m Manife
 
 // check says whether the catalog can be the manifest's: it has the same tables, and the pieces of each add up.
 func (c Catalog) check(m Manifest) error {
-	summaries := make(map[TableID]TableSummary, len(m.Tables))
-	for _, t := range m.Tables {
-		summaries[t.TableID] = t
-	}
+	summaries := m.Summaries()
 	if len(summaries) != len(m.Tables) || len(c.Tables) != len(m.Tables) {
 		return fmt.Errorf("%w: %d tables, and %d in the manifest", ErrDamaged, len(c.Tables), len(m.Tables))
 	}
@@ -109,7 +106,7 @@ func listedDamage(ctx context.Context, store object.Store, codec *Codec, m Manif
 			Deltas []Delta `json:"deltas"`
 		} `json:"tables"`
 	}
-	if err := loadJSON(ctx, store, codec, m.Catalog, &withoutChunks); isDamage(err) || errors.Is(err, ErrSealed) {
+	if err := loadJSON(ctx, store, codec, m.Catalog, &withoutChunks); IsDamage(err) || errors.Is(err, ErrSealed) {
 		return "", nil
 	} else if err != nil {
 		return "", err

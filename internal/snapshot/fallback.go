@@ -85,7 +85,7 @@ func (f *fallbackStore) readSealed(ctx context.Context, ref Ref) ([]byte, error)
 		if ctx.Err() != nil {
 			return nil, err
 		}
-		if !isDamage(err) {
+		if !IsDamage(err) {
 			f.askLast(p) // else each piece would wait for its timeout
 		}
 		failures = append(failures, fmt.Errorf("store %s: %w", p.Name, err))

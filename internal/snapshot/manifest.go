@@ -94,6 +94,15 @@ type TableSummary struct {
 	Why string `json:"why,omitempty"`
 }
 
+// Summaries returns the manifest's Tables by their names.
+func (m Manifest) Summaries() map[TableID]TableSummary {
+	summaries := make(map[TableID]TableSummary, len(m.Tables))
+	for _, t := range m.Tables {
+		summaries[t.TableID] = t
+	}
+	return summaries
+}
+
 // Totals sum a snapshot up.
 type Totals struct {
 	Tables int   `json:"tables"`

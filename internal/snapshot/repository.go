@@ -52,18 +52,24 @@ func (d *Repository) List(ctx context.Context) ([]StoredSnapshot, []error) {
 		for _, err := range wrong[i] {
 			errs = append(errs, fmt.Errorf("store %s: %w", p.Name, err))
 		}
-		for _, m := range manifests[i] {
-			at := slices.IndexFunc(all, func(h StoredSnapshot) bool { return h.ID == m.ID })
-			if at < 0 {
-				all = append(all, StoredSnapshot{Manifest: m})
-				at = len(all) - 1
-			}
-			all[at].joinDamage(m)
-			all[at].Places = append(all[at].Places, p.Name)
+		all = WithListed(all, p.Name, manifests[i])
+	}
+	return all, errs
+}
+
+// WithListed adds what ListIn has returned for a further place, and keeps the oldest first.
+func WithListed(all []StoredSnapshot, place string, manifests []Manifest) []StoredSnapshot {
+	for _, m := range manifests {
+		at := slices.IndexFunc(all, func(h StoredSnapshot) bool { return h.ID == m.ID })
+		if at < 0 {
+			all = append(all, StoredSnapshot{Manifest: m})
+			at = len(all) - 1
 		}
+		all[at].joinDamage(m)
+		all[at].Places = append(all[at].Places, place)
 	}
 	slices.SortStableFunc(all, func(a, b StoredSnapshot) int { return a.Point.Compare(b.Point) })
-	return all, errs
+	return all
 }
 
 // ListIn lists one place, and reads only the manifests that are new there. Like List it returns summaries: manifests without

@@ -28,7 +28,7 @@ func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	}
 	held, _ := d.List(ctx) // a store that cannot be read is in the survey
 	here, errs := d.ListIn(ctx, p)
-	if len(here) == 0 && len(errs) > 0 && !isDamage(errs[0]) {
+	if len(here) == 0 && len(errs) > 0 && !IsDamage(errs[0]) {
 		return errs[0]
 	}
 	var all []Manifest
@@ -78,7 +78,7 @@ func (d *Repository) bring(ctx context.Context, s StoredSnapshot, to NamedStore)
 			return from, nil
 		}
 		failed = errors.Join(failed, fmt.Errorf("bring %s from %s: %w", s.ID, from, err))
-		if !isDamage(err) {
+		if !IsDamage(err) {
 			break
 		}
 	}

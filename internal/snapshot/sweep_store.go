@@ -60,7 +60,7 @@ func (d *Repository) Outlived(ctx context.Context, p NamedStore) (bool, error) {
 	}
 	var unread []error
 	h.Manifests, unread = loadAll(ids, func(id string) (Manifest, error) { return readSummary(ctx, p.Store, d.Codec, d.Product, id, false) })
-	if at := slices.IndexFunc(unread, func(err error) bool { return !isDamage(err) }); at >= 0 {
+	if at := slices.IndexFunc(unread, func(err error) bool { return !IsDamage(err) }); at >= 0 {
 		return false, unread[at]
 	}
 	newest, _ := TimeOfID(ids[len(ids)-1]) // listIDs has checked it

@@ -85,14 +85,15 @@ func (v *verifying) found(ref Ref, name string, err error) error {
 		v.report.Bytes += ref.Bytes
 		return nil
 	}
-	if !isDamage(err) {
+	if !IsDamage(err) {
 		return err
 	}
 	v.damage(Damage{Place: ref, What: fmt.Sprintf("%s: %v", name, err)})
 	return nil
 }
 
-func isDamage(err error) bool {
+// IsDamage reports whether an error says that a part of a backup is damaged or missing.
+func IsDamage(err error) bool {
 	return errors.Is(err, ErrDamaged) || errors.Is(err, object.ErrNotFound)
 }
 
@@ -133,10 +134,7 @@ func (v *verifying) deep(ctx context.Context, store object.Store, m Manifest, sc
 	for _, t := range schema.Tables {
 		tables[t.ID()] = t
 	}
-	summaries := make(map[TableID]TableSummary, len(m.Tables))
-	for _, t := range m.Tables {
-		summaries[t.TableID] = t
-	}
+	summaries := m.Summaries()
 	var checked []*verifiedTable
 	var chunks []part
 	for _, data := range catalog.Tables {
@@ -175,7 +173,7 @@ func (v *verifying) deep(ctx context.Context, store object.Store, m Manifest, sc
 
 // foundIn notes damage to a table as a whole, and returns what else went wrong.
 func (v *verifying) foundIn(t *verifiedTable, err error) error {
-	if !isDamage(err) {
+	if !IsDamage(err) {
 		return err
 	}
 	if !t.spoiled.Swap(true) {
@@ -226,7 +224,7 @@ func (v *verifying) read(ctx context.Context, store object.Store, parts []part, 
 			return nil
 		}
 		p.table.spoiled.Store(true)
-		if !isDamage(err) {
+		if !IsDamage(err) {
 			return fmt.Errorf("table %s: %s: %w", p.table.id, p.chunk.Ref, err)
 		}
 		v.damage(Damage{Table: p.table.id, Place: p.chunk.Ref, What: err.Error()})

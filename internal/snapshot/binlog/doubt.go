@@ -19,7 +19,7 @@ func inDoubt(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifes
 	until := chain.DoubtSince.Add(-noticedWithin)
 	for _, m := range manifests {
 		if m.Timeline == t.Number && m.Diverged.Empty() && m.Started.Before(until) {
-			child.Fork, child.Trusted = child.Fork.Union(m.GTIDs), later(child.Trusted, m.Point)
+			child.Fork, child.Trusted = child.Fork.Union(m.GTIDs), Later(child.Trusted, m.Point)
 		}
 	}
 	for _, s := range shelves {
@@ -32,7 +32,7 @@ func inDoubt(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifes
 		if err != nil {
 			return child, inStore(s.Name, err)
 		}
-		child.Fork, child.Trusted = child.Fork.Union(last.whole()), later(child.Trusted, last.Tip.Committed)
+		child.Fork, child.Trusted = child.Fork.Union(last.whole()), Later(child.Trusted, last.Tip.Committed)
 	}
 	return child, nil
 }

@@ -115,7 +115,7 @@ func rival(ctx context.Context, s *shelf, t snapshot.Timeline) (number uint64) {
 	if err != nil || len(record) == 0 {
 		return 0
 	}
-	since := later(record[0].Modified.Add(lastSegment), later(s.written[t.Number], s.notes[t.Number].At).Add(-rivalSlack))
+	since := Later(record[0].Modified.Add(lastSegment), Later(s.written[t.Number], s.notes[t.Number].At).Add(-rivalSlack))
 	for other, written := range s.written {
 		if other != t.Number && written.After(since) {
 			number = max(number, other)
@@ -124,7 +124,8 @@ func rival(ctx context.Context, s *shelf, t snapshot.Timeline) (number uint64) {
 	return number
 }
 
-func later(a, b time.Time) time.Time {
+// Later returns the later of two times.
+func Later(a, b time.Time) time.Time {
 	if b.After(a) {
 		return b
 	}

@@ -87,7 +87,7 @@ func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, no
 
 // begin returns the timelines with t as the current one.
 func begin(r *snapshot.Repository, ts snapshot.Timelines, answering []*shelf, t snapshot.Timeline, now time.Time) snapshot.Timelines {
-	t.Number, t.Began = nextNumber(r, ts, answering), later(now, ts.Current().Began.Add(time.Millisecond)).UTC()
+	t.Number, t.Began = nextNumber(r, ts, answering), Later(now, ts.Current().Began.Add(time.Millisecond)).UTC()
 	return append(slices.Clip(ts), t)
 }
 

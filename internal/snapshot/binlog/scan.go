@@ -81,9 +81,9 @@ func (s *scan) timeline(ctx context.Context, shelves []*shelf, at int) error {
 	if oldest, err := best.header(ctx, ids[0]); err == nil && s.Begins.IsZero() {
 		s.Begins = oldest.First
 	}
-	s.Ends = later(most.until(), best.notes[t.Number].At)
+	s.Ends = Later(most.until(), best.notes[t.Number].At)
 	first, err := best.first(ctx, ids, func(header Segment) bool {
-		return s.Since.IsZero() || !later(header.First, header.Tip.Committed).Before(s.Since)
+		return s.Since.IsZero() || !Later(header.First, header.Tip.Committed).Before(s.Since)
 	})
 	if err != nil {
 		return inStore(best.Name, err)

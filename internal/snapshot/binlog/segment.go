@@ -83,7 +83,7 @@ func (s Segment) until() time.Time {
 	if !s.Local.Empty() {
 		return s.Until
 	}
-	return later(s.Last, s.Tip.Committed)
+	return Later(s.Last, s.Tip.Committed)
 }
 
 // SegmentID is what a segment's key says of it.
@@ -245,6 +245,4 @@ func decodeSegment(codec *snapshot.Codec, body []byte, events bool) (s Segment, 
 }
 
 // unreadable says that an error is about one object, and the store is well.
-func unreadable(err error) bool {
-	return errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, snapshot.ErrSealed) || errors.Is(err, object.ErrNotFound)
-}
+func unreadable(err error) bool { return snapshot.IsDamage(err) || errors.Is(err, snapshot.ErrSealed) }

@@ -174,7 +174,7 @@ func (s *shipper) goOn(ctx context.Context, from *shelf) (bool, error) {
 		if note := from.notes[t.Number]; t.Number == s.next.Timeline {
 			s.next.Tip, s.shipped.Until = last.Tip, last.until()
 			if s.next.Previous.Contains(note.GTIDs) {
-				s.shipped.Until = later(s.shipped.Until, note.At)
+				s.shipped.Until = Later(s.shipped.Until, note.At)
 			}
 			s.shipped.Recorded = s.shipped.Until
 		}
@@ -215,7 +215,7 @@ func (s *shipper) event(ctx context.Context, e Event) error {
 			s.next.Last = s.commit
 		}
 		if s.current.OfServer(s.next.UUID).Empty() {
-			s.foreign = later(s.foreign, s.commit)
+			s.foreign = Later(s.foreign, s.commit)
 		}
 	}
 	if len(s.next.Events) >= s.Bytes || !s.inside && s.Now().Sub(s.begun) >= s.Every {
@@ -245,7 +245,7 @@ func (s *shipper) idle(ctx context.Context) error {
 	}
 	s.shipped.Behind = state.Behind
 	if s.next.Previous.Contains(state.Executed) && (state.Fresh.After(s.shipped.Until) || state.Behind != "" && s.note == nil) {
-		note := caughtUp{Timeline: s.next.Timeline, At: later(state.Fresh, s.shipped.Until), GTIDs: s.next.Previous}
+		note := caughtUp{Timeline: s.next.Timeline, At: Later(state.Fresh, s.shipped.Until), GTIDs: s.next.Previous}
 		if err := s.insist(ctx, func() error { return s.record(ctx, note) }); err != nil {
 			return err
 		}
@@ -358,9 +358,9 @@ func (s *shipper) reached(state State) time.Time {
 	case !state.Errant.Empty() || state.Quarantined:
 		return s.shipped.Until
 	case !state.Local.Common(s.next.GTIDs).Empty():
-		return later(s.shipped.Until, s.foreign)
+		return Later(s.shipped.Until, s.foreign)
 	}
-	return later(s.shipped.Until, s.next.Last)
+	return Later(s.shipped.Until, s.next.Last)
 }
 
 func (s *shipper) report() {

@@ -103,7 +103,7 @@ func (m *measuring) span(ctx context.Context, at int, ids []SegmentID) int {
 		span.Until = m.header(ctx, ids[kept-1]).until()
 	}
 	if kept == n && n < numbered { // the mark of the gap after it
-		span.Until = later(span.Until, m.header(ctx, ids[n]).Run.Until)
+		span.Until = Later(span.Until, m.header(ctx, ids[n]).Run.Until)
 	}
 	span.From = m.line.Inherited(at, span.From)
 	m.Spans = append(m.Spans, span)

@@ -113,7 +113,7 @@ func (w *walk) noteIdleTime() {
 	t := w.Lineage[w.at]
 	for _, s := range w.shelves {
 		if note := s.notes[t.Number]; w.met.Contains(note.GTIDs) && w.Lineage.Inherited(w.at, note.GTIDs).Equal(note.GTIDs) {
-			w.h.Until = later(w.h.Until, note.At)
+			w.h.Until = Later(w.h.Until, note.At)
 		}
 	}
 }
@@ -138,7 +138,7 @@ func (w *walk) behind(ctx context.Context, s *shelf) (bool, error) {
 // lacking returns the transactions of a set, known at a segment, that belong to the history and were not met.
 func (w *walk) lacking(s *shelf, in Segment, set topology.GTIDSet) topology.GTIDSet {
 	missing := w.Lineage.Inherited(w.at, set).Minus(w.met)
-	return missing.Minus(s.lost(w.Lineage[w.at], in, later(in.First, in.Tip.Committed), missing))
+	return missing.Minus(s.lost(w.Lineage[w.at], in, Later(in.First, in.Tip.Committed), missing))
 }
 
 // checkEnd says what the end of the log lacks of the target.
@@ -199,7 +199,7 @@ func (w *walk) follows(s *shelf, before *Segment, segment Segment) error {
 		case segment.Gap != "":
 			why = segment.Gap
 			if before != nil {
-				w.h.Until = later(w.h.Until, segment.Run.Until)
+				w.h.Until = Later(w.h.Until, segment.Run.Until)
 			}
 		}
 		if w.ended = !w.ToTime.IsZero() && !w.ToTime.After(w.h.Until); w.ended {
@@ -265,7 +265,7 @@ func (w *walk) begin(s *shelf, segment Segment, e Event) error {
 		}
 	case w.From.Contains(e.GTID) || w.h.GTIDs.Contains(e.GTID):
 		if !local {
-			w.h.Until = later(w.h.Until, e.Committed)
+			w.h.Until = Later(w.h.Until, e.Committed)
 		}
 		return nil
 	}
@@ -291,7 +291,7 @@ func (w *walk) beyondFork(late bool) error {
 	case wasCurrent && !late:
 		w.h.Abandoned = w.Lineage[w.at].Number
 	case wasCurrent && w.atFork():
-		w.h.Until = later(w.h.Until, w.ToTime)
+		w.h.Until = Later(w.h.Until, w.ToTime)
 	}
 	if w.atFork() {
 		return errStop
@@ -307,9 +307,9 @@ func (w *walk) end() error {
 		h.LeftOut = h.LeftOut.Union(t.gtid)
 		return nil
 	}
-	h.GTIDs, h.Last, h.Abandoned = h.GTIDs.Union(t.gtid), later(h.Last, t.committed), 0
+	h.GTIDs, h.Last, h.Abandoned = h.GTIDs.Union(t.gtid), Later(h.Last, t.committed), 0
 	if !t.local {
-		h.Until = later(h.Until, t.committed)
+		h.Until = Later(h.Until, t.committed)
 	}
 	h.steps[t.began].begins = h.steps[t.began].begins.Union(t.gtid)
 	for i := t.began + 1; i < len(h.steps); i++ {

@@ -209,7 +209,7 @@ func LastCommit(ctx context.Context, log Log, executed, set topology.GTIDSet) (a
 	}
 	err = log.Follow(ctx, executed.Minus(set), func(e Event) error {
 		if e.Begins && set.Contains(e.GTID) {
-			at, set = later(at, e.Committed), set.Minus(e.GTID)
+			at, set = Later(at, e.Committed), set.Minus(e.GTID)
 		}
 		if set.Empty() {
 			return errStop

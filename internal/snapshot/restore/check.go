@@ -146,7 +146,7 @@ func (c Choice) compareServer(ctx context.Context, server Readable, older snapsh
 		tables := slices.DeleteFunc(want.Tables, func(t snapshot.Table) bool {
 			return !n.unproved[t.ID()] || inMemory(t) || !slices.ContainsFunc(have.Tables, func(h snapshot.Table) bool { return h.ID() == t.ID() })
 		})
-		other, err := rehash(ctx, point, workers, tables, summariesOf(n.Manifest))
+		other, err := rehash(ctx, point, workers, tables, n.Manifest.Summaries())
 		if err != nil {
 			return err
 		}
@@ -193,7 +193,7 @@ func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, r
 		result.Report.addNotes([]snapshot.Note{{Text: fmt.Sprintf("the binary log changes these, and only a restore compares the result with "+
 			"snapshot %s: %s", n.ID, printable.List(trusted, mostNames))}})
 	}
-	sums, olderSums := summariesOf(n.Manifest), summariesOf(c.Manifest)
+	sums, olderSums := n.Manifest.Summaries(), c.Manifest.Summaries()
 	for _, t := range want.Tables {
 		if slices.Contains(n.drifted, t.ID()) || n.Logical() && between.GTIDs.Empty() && sums[t.ID()].Sum != olderSums[t.ID()].Sum {
 			names = append(names, rowsOfTable(t.ID()))

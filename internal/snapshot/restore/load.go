@@ -216,7 +216,7 @@ func readMetadata(ctx context.Context, store object.Store, codec *snapshot.Codec
 	if err != nil {
 		return metadata{}, err
 	}
-	p.data, p.summaries = map[snapshot.TableID]snapshot.TableData{}, summariesOf(m)
+	p.data, p.summaries = map[snapshot.TableID]snapshot.TableData{}, m.Summaries()
 	for _, d := range catalog.Tables {
 		p.data[d.TableID] = d
 	}

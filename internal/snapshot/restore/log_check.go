@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
@@ -17,7 +16,7 @@ func CheckLog(ctx context.Context, repository *snapshot.Repository, p snapshot.N
 	case errors.Is(err, snapshot.ErrSealed), errors.Is(err, snapshot.ErrNoSnapshot):
 		return nil, nil
 	case c.Manifest.ID == "":
-	case errors.Is(err, binlog.ErrHistory), errors.Is(err, snapshot.ErrDamaged), errors.Is(err, object.ErrNotFound):
+	case errors.Is(err, binlog.ErrHistory), snapshot.IsDamage(err):
 		return err, nil
 	case errors.As(err, new(*OlderError)): // the log that there is was read, and the diverged snapshot is reported by itself
 		return nil, nil

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -41,14 +40,14 @@ func (s *choosing) findNewer(ctx context.Context, c *Choice) error {
 			n.Manifest, n.Damage = m, h.Damage
 			n.schema, err = snapshot.LoadSchema(ctx, from.Store, c.codec, m)
 		}
-		if IsDamage(err) || errors.Is(err, snapshot.ErrSealed) {
+		if snapshot.IsDamage(err) || errors.Is(err, snapshot.ErrSealed) {
 			s.repository.Tell(fmt.Errorf("the restore is not compared with snapshot %s: %w", h.ID, err))
 			continue
 		} else if err != nil {
 			return err
 		}
 		older, err := c.Schema(ctx)
-		if IsDamage(err) { // the restore reports it
+		if snapshot.IsDamage(err) { // the restore reports it
 			return nil
 		} else if err != nil {
 			return err
@@ -59,11 +58,6 @@ func (s *choosing) findNewer(ctx context.Context, c *Choice) error {
 		break
 	}
 	return nil
-}
-
-// IsDamage reports whether an error says that a part of a snapshot is damaged or missing in every store.
-func IsDamage(err error) bool {
-	return errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, object.ErrNotFound)
 }
 
 func sameSeries(a, b string) bool { return topology.SeriesOf(a) == topology.SeriesOf(b) }

@@ -60,14 +60,6 @@ func sumOfTable(ctx context.Context, point snapshot.Point, worker int, t snapsho
 	return have, err
 }
 
-func summariesOf(m snapshot.Manifest) map[snapshot.TableID]snapshot.TableSummary {
-	summaries := make(map[snapshot.TableID]snapshot.TableSummary, len(m.Tables))
-	for _, s := range m.Tables {
-		summaries[s.TableID] = s
-	}
-	return summaries
-}
-
 // inMemory reports whether a table loses its rows whenever its server stops.
 func inMemory(t snapshot.Table) bool { return strings.EqualFold(t.Engine, "MEMORY") }
 
