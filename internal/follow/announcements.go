@@ -1,12 +1,10 @@
 package follow
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -128,21 +126,8 @@ func (l *listener) poll(ctx context.Context) (news []wire.Announcement, interrup
 }
 
 func (l *listener) post(ctx context.Context, ask wire.AnnouncementsRequest) ([]wire.Announcement, error) {
-	body, err := json.Marshal(ask)
+	response, body, err := postJSON(ctx, l.client, l.url, ask, maxAnnouncements)
 	if err != nil {
-		return nil, err
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, l.url, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	request.Header.Set("Content-Type", "application/json")
-	response, err := l.client.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer response.Body.Close()
-	if body, err = io.ReadAll(io.LimitReader(response.Body, maxAnnouncements)); err != nil {
 		return nil, err
 	}
 	if response.StatusCode >= http.StatusInternalServerError {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"math/rand/v2"
 	"net/http"
@@ -125,26 +124,33 @@ func (r *reporter) tell(ctx context.Context, report func(time.Time) wire.Report)
 // post returns the answer's status, and where it leads.
 func (r *reporter) post(ctx context.Context, endpoint string, report wire.Report) (status int, location string, err error) {
 	report.ID, report.Machine, report.Products, report.Refused = r.id, r.machine, r.products, r.refused()
-	body, err := json.Marshal(report)
-	if err != nil {
-		return 0, "", err
-	}
 	ctx, cancel := context.WithTimeout(ctx, tellTimeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(endpoint, "/")+wire.Path, bytes.NewReader(body))
+	response, _, err := postJSON(ctx, r.client, strings.TrimSuffix(endpoint, "/")+wire.Path, report, 64<<10)
 	if err != nil {
 		return 0, "", err
+	}
+	return response.StatusCode, response.Header.Get("Location"), nil
+}
+
+// postJSON sends a message to a watcher. It reads the answer, up to limit bytes, so that the connection can be used again.
+func postJSON[T wire.Report | wire.AnnouncementsRequest](ctx context.Context, client *http.Client, url string, message T,
+	limit int64) (response *http.Response, answer []byte, err error) {
+	body, err := json.Marshal(message)
+	if err != nil {
+		return nil, nil, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
+	if err != nil {
+		return nil, nil, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	response, err := r.client.Do(request)
-	if err != nil {
-		return 0, "", err
+	if response, err = client.Do(request); err != nil {
+		return nil, nil, err
 	}
-	_, readErr := io.CopyN(io.Discard, response.Body, 64<<10) // so that the connection can be used again
-	if errors.Is(readErr, io.EOF) {
-		readErr = nil
-	}
-	return response.StatusCode, response.Header.Get("Location"), errors.Join(readErr, response.Body.Close())
+	defer response.Body.Close()
+	answer, err = io.ReadAll(io.LimitReader(response.Body, limit))
+	return response, answer, err
 }
 
 func sameServer(endpoint, location string) bool {
