@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 }
 
 // timeout is what a test waits for an event that must come. It is generous: the machine may be busy with
-// something else. What the package promises is measured by TestMeasure instead.
+// something else.
 const timeout = 20 * time.Second
 
 // ledger is a machine that remembers its commands in order.

@@ -52,7 +52,7 @@ const (
 
 // kinds is the allow list: nothing else is cut off. An XID in the event does not suffice, because recovery undoes only
 // what InnoDB has prepared, and some statements change files before that. The first row that matches counts.
-// TestEveryKindIsRolledBack tries each row on a real server; a row gets a series once that has passed with -every-kind.
+// TestEveryKindIsRolledBack tries each row on a real server; a row gets a series once that has passed in "make test-long".
 var kinds = []kind{
 	{"row changes", triedSeries, inTransaction, `BEGIN `},
 	{"SAVEPOINT", triedSeries, inTransaction, `SAVEPOINT _ `},

@@ -30,7 +30,7 @@ const (
 	insert    = "INSERT INTO t VALUES (3, 3, 'three')"
 )
 
-// trials has those of each row of kinds. Without -every-kind only the first of a row is tried.
+// trials has those of each row of kinds. Outside "make test-long" only the first of a row is tried.
 var trials = map[string][]trial{
 	"row changes": {
 		{sql: "BEGIN; " + insert + "; UPDATE t SET v = 9; DELETE FROM t WHERE id = 1; COMMIT"},
