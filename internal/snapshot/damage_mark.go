@@ -30,11 +30,26 @@ func MarkDamage(ctx context.Context, store object.Store, product string, found V
 // damageMarks returns the IDs of the snapshots that have a mark in a store.
 func damageMarks(ctx context.Context, store object.Store, product string) (map[string]bool, error) {
 	entries, err := store.List(ctx, damagePrefix(product))
+	return damageMarksIn(entries, product), err
+}
+
+func damageMarksIn(entries []object.Entry, product string) map[string]bool {
 	marks := map[string]bool{}
 	for _, e := range entries {
-		marks[strings.TrimPrefix(e.Key, damagePrefix(product))] = true
+		if id, isMark := strings.CutPrefix(e.Key, damagePrefix(product)); isMark {
+			marks[id] = true
+		}
 	}
-	return marks, err
+	return marks
+}
+
+// withFindings adds what became known after the snapshot was taken: a damage mark, and what did not survive a later promotion.
+func (m Manifest) withFindings(marks map[string]bool, timelines Timelines) Manifest {
+	if marks[m.ID] && m.Damage == "" {
+		m.Damage, m.marked = markedDamage, true
+	}
+	m.Diverged = m.Diverged.Union(timelines.divergedSince(m))
+	return m
 }
 
 // joinDamage adds what the listing of a further store says of the snapshot. Lost pieces are lost in every store, also in one that

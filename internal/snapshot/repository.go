@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // NamedStore is a store of copies and what it is called.
@@ -103,12 +104,7 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 			}
 		}
 		now[id] = m
-		if marks[id] && m.Damage == "" {
-			m.Damage, m.marked = markedDamage, true
-		}
-		// What did not survive a later promotion was not known when it was taken.
-		m.Diverged = m.Diverged.Union(timelines.divergedSince(m))
-		out = append(out, m)
+		out = append(out, m.withFindings(marks, timelines))
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -168,7 +164,7 @@ func (d *Repository) none(id string, before time.Time) error {
 	case id != "":
 		return fmt.Errorf("%w: %s has none of the name %q", ErrNoSnapshot, d.Product, id)
 	case !before.IsZero():
-		return fmt.Errorf("%w: %s has none from before %s", ErrNoSnapshot, d.Product, before.UTC().Format(time.RFC3339))
+		return fmt.Errorf("%w: %s has none from before %s", ErrNoSnapshot, d.Product, topology.Clock(before))
 	}
 	return fmt.Errorf("%w: %s has none yet", ErrNoSnapshot, d.Product)
 }

@@ -113,7 +113,7 @@ func Keep(policy Retention, h Holdings, now time.Time) (r Retained) {
 			why = fmt.Sprintf("younger than %s", inWords(policy.All))
 		case !m.Diverged.Empty() && age < policy.Hourly:
 			why = "diverged, for a person to look at"
-		case m.Damage != "" && age < policy.Hourly:
+		case m.Damage != "" && age < policy.Hourly, m.marked && age < policy.Daily: // its other tables may be the only ones of that day
 			why = "damaged, for a person to look at"
 		case age < policy.Hourly && firstOf[hourOf(m)] == m.ID:
 			why = "the first of its hour"

@@ -169,8 +169,9 @@ func (s *sweeping) holdings(ctx context.Context, entries []object.Entry, manifes
 	}
 	h = Holdings{Manifests: slices.Clone(manifests), Drilled: s.Drilled, Gaps: s.Gaps, Logged: len(below(Prefix(s.Product)+"binlog/")) > 0}
 	h.Timelines, err = readTimelines(ctx, s.Store, s.Product, below(cutPrefix(s.Product)))
+	marks := damageMarksIn(entries, s.Product)
 	for i, m := range h.Manifests {
-		h.Manifests[i].Diverged = m.Diverged.Union(h.Timelines.divergedSince(m))
+		h.Manifests[i] = m.withFindings(marks, h.Timelines)
 	}
 	return h, err
 }

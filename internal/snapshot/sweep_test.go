@@ -610,3 +610,20 @@ func TestSweepWorksInAStoreWithoutRoom(t *testing.T) {
 		})
 	}
 }
+
+func TestSweepKeepsTheSoundSnapshotBeforeOneMarkedAsDamaged(t *testing.T) {
+	inBubble(t, func(t *testing.T, b sweepBench) {
+		expired := b.full()
+		time.Sleep(time.Hour)
+		whole := b.full()
+		time.Sleep(35 * 24 * time.Hour)
+		marked := b.full()
+		require.NoError(t, MarkDamage(t.Context(), b.store, madeProduct, VerifyReport{ID: marked.ID, Damages: []Damage{{What: "cut off"}}}))
+		time.Sleep(5 * 24 * time.Hour)
+
+		report := b.sweep()
+
+		assert.Equal(t, []string{expired.ID}, report.Expired)
+		assert.Equal(t, []Kept{{whole.ID, "the newest"}, {marked.ID, "damaged, for a person to look at"}}, report.Kept)
+	})
+}
