@@ -50,6 +50,20 @@ func TestARefusedPasswordIsReplacedAndTheRelayLogStays(t *testing.T) {
 	assert.Empty(t, mysqltest.AwaitFacts(t, b.server, "it logs in", receiving).Link.Drift)
 }
 
+// CHANGE REPLICATION SOURCE discards the relay log while both threads are stopped.
+func TestStartReceiverChangesNoLinkWhileTheApplierIsStopped(t *testing.T) {
+	w, ctx := world(t), t.Context()
+	b := w.B.(*realNode)
+	mysqltest.AsRoot(t, b.mysqld, StopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD = 30", stopReplicaSQL)
+
+	require.NoError(t, b.server.StartReceiver(ctx))
+
+	var seconds float64
+	require.NoError(t, b.mysqld.DB().QueryRowContext(ctx,
+		"SELECT HEARTBEAT_INTERVAL FROM performance_schema.replication_connection_configuration").Scan(&seconds))
+	assert.EqualValues(t, 30, seconds)
+}
+
 func TestLinksGainTLSAndNeverLoseIt(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b := w.A.(*realNode), w.B.(*realNode)

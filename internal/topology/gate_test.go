@@ -214,3 +214,11 @@ func TestTwoCopiesDoNotWaitForEachOther(t *testing.T) {
 	r.Target = "b"
 	assert.Empty(t, r.Objections(), "nor is there anything left to lose at the other")
 }
+
+func TestHasNothingIgnoresWhatANewDataDirectoryWroteItself(t *testing.T) {
+	script := GTIDSpan(uuidOf(2), 1, 3)
+	chain := Chain{Servers: []Server{{Name: "b", UUID: uuidOf(1)}}, Opened: GTIDSpan(uuidOf(0), 1, 9).Union(script)}
+
+	assert.True(t, chain.HasNothing("b", Facts{UUID: uuidOf(2), Executed: script}))
+	assert.False(t, chain.HasNothing("b", Facts{UUID: uuidOf(2), Executed: chain.Opened}))
+}

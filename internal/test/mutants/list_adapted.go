@@ -21,7 +21,7 @@ var adapted = []Mutant{
 		Edits: []Edit{{"internal/mysql/receiver.go",
 			"!link.receives() && link.applies {",
 			"!link.receives() {"}},
-		Kill: []string{"./internal/mysql", "-run", "^TestARefusedPasswordIsReplacedAndTheRelayLogStays$"}},
+		Kill: []string{"./internal/mysql", "-run", "^TestStartReceiverChangesNoLinkWhileTheApplierIsStopped$"}},
 	{Name: "follow-lowers-tls", Breaks: "A new link has the TLS of the old one.",
 		Edits: []Edit{{"internal/mysql/follow.go",
 			"linkTLS(), before.tls.Required()), tls)",
