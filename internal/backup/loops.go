@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // The loops of a Service: each does one kind of work after the other and none waits for another.
@@ -134,7 +135,7 @@ func (s *Service) took(m snapshot.Manifest, order uint64) {
 	}
 	if failing != "" {
 		s.note(wire.Event{What: "snapshot", Outcome: "done",
-			Why: fmt.Sprintf("%s is complete; since %s: %s", m.ID, since.UTC().Format(time.RFC3339), failing)})
+			Why: fmt.Sprintf("%s is complete; since %s: %s", m.ID, topology.Clock(since), failing)})
 	}
 	s.wake()
 }
@@ -240,7 +241,7 @@ func (s *Service) shipped(store string, now Shipped) {
 		s.config.Logger.Info("binary log is shipped again", "store", store)
 	}
 	if noted {
-		s.note(wire.Event{What: "ship", Outcome: "done", Why: fmt.Sprintf("to %s; since %s: %s", store, since.UTC().Format(time.RFC3339), err)})
+		s.note(wire.Event{What: "ship", Outcome: "done", Why: fmt.Sprintf("to %s; since %s: %s", store, topology.Clock(since), err)})
 	}
 }
 

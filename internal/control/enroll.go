@@ -148,7 +148,7 @@ func (s *Service) whyNotEnroll(hash, product string, host journal.Host) *api.Err
 	case stands == api.TokenRevoked:
 		return refuse("ended when the certificate of %s, who created it, was revoked", token.By)
 	case stands == api.TokenExpired:
-		return refuse("expired at %s", token.Until.Format(time.RFC3339))
+		return refuse("expired at %s", topology.Clock(token.Until))
 	case foreignRole >= 0:
 		return refuse("is for the role %s, not for %s", journal.JoinRoles(token.Roles, " and "), host.Roles[foreignRole])
 	case product != token.Product:
@@ -156,7 +156,7 @@ func (s *Service) whyNotEnroll(hash, product string, host journal.Host) *api.Err
 	case token.Replaces != nil && host.Name != token.Replaces.Name:
 		return refuse("is for the name %s, not for %s", token.Replaces.Name, host.Name)
 	case token.Host != nil && (!token.Host.Same(host) || now.After(token.Until.Add(journal.TokenKept))):
-		return refuse("was used by %s (%s) at %s, and works once", token.Host.Name, token.Host.Address, token.Host.At.Format(time.RFC3339))
+		return refuse("was used by %s (%s) at %s, and works once", token.Host.Name, token.Host.Address, topology.Clock(token.Host.At))
 	case token.Host != nil && isRevoked(state, product, *token.Host):
 		return refuse("was used by %s, whose certificate is revoked", token.Host.Name)
 	case token.Host == nil && isRevoked(state, product, journal.Host{Keys: host.Keys}):

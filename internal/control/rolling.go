@@ -92,7 +92,7 @@ func (s *Service) planRolling(ctx context.Context, p *journal.Product, ask api.R
 	}
 	if last := p.Rolling; last != nil && last.State == promote.RollingDone {
 		notes = append(notes, fmt.Sprintf("the rolling restart that began at %s is done: this one restarts every server again",
-			last.Began.UTC().Format(time.RFC3339)))
+			topology.Clock(last.Began)))
 	}
 	return next, notes, err
 }

@@ -37,11 +37,11 @@ func (s *Service) scheduleSwitchover(ctx context.Context, by Caller, product str
 		return api.PlanReply{}, err
 	}
 	if !ask.At.After(s.clock.Now()) {
-		return api.PlanReply{}, api.BadRequestf("at: %s has passed", ask.At.UTC().Format(time.RFC3339))
+		return api.PlanReply{}, api.BadRequestf("at: %s has passed", topology.Clock(ask.At))
 	}
 	if other := p.Scheduled; other != nil {
 		return api.PlanReply{}, api.Errorf(api.Stale, "%s has scheduled a switchover of %s for %s already: %s",
-			other.Actor, product, other.At.UTC().Format(time.RFC3339), other.Why).
+			other.Actor, product, topology.Clock(other.At), other.Why).
 			WithHelp("\"failoverd switchover %s --cancel\" cancels that one", product)
 	}
 	reason := by.reason(ask.Reason)

@@ -3,6 +3,8 @@ package journal
 import (
 	"fmt"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Scheduled is a switchover that a person ordered for a later time.
@@ -53,7 +55,7 @@ func (s *State) schedule(p *Product, index uint64, c Command) error {
 		switch {
 		case was != nil:
 			return fmt.Errorf("product %s: %s scheduled a switchover for %s already: %w", c.Schedule.Product, was.Actor,
-				was.At.UTC().Format(time.RFC3339), ErrStale)
+				topology.Clock(was.At), ErrStale)
 		case next.Epoch != p.Chain.Epoch:
 			return fmt.Errorf("product %s: the chain is at epoch %d, not %d: %w", c.Schedule.Product, p.Chain.Epoch, next.Epoch, ErrStale)
 		}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // changesMemory bounds what is remembered of the log, bytes. To settle it takes as much again.
@@ -37,7 +39,7 @@ func FullDue(newest *Manifest, every time.Duration, now time.Time) (due bool, wh
 	case newest.Damage != "":
 		return true, "the newest snapshot is damaged"
 	case now.Sub(newest.FullAt) >= every:
-		return true, fmt.Sprintf("the last full one is of %s", newest.FullAt.UTC().Format(time.RFC3339))
+		return true, fmt.Sprintf("the last full one is of %s", topology.Clock(newest.FullAt))
 	}
 	return false, ""
 }

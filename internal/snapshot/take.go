@@ -146,7 +146,8 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 	if about.Stale != nil {
 		m.backdate(*about.Stale, before)
 	}
-	return m, finish(ctx, r, before, &m, schema, catalog)
+	err = finish(ctx, r, before, &m, schema, catalog)
+	return m, err
 }
 
 // backdate moves the Point of a replica that was behind to when the master had its data, and warns. The Point is never before a
@@ -162,7 +163,7 @@ func (m *Manifest) backdate(stale Staleness, before *base) {
 		if current.Before(m.Point) {
 			m.Point = current.UTC()
 		}
-		age = "as of " + m.Point.Format(time.RFC3339)
+		age = "as of " + topology.Clock(m.Point)
 	}
 	m.Warnings = append(m.Warnings, fmt.Sprintf("the data is %s and may lack later changes, because %s was behind the master: %s", age,
 		m.Server, stale.Why))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/publish"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // storeTimeout limits what init does at the store in one step.
@@ -50,7 +51,7 @@ func (h *host) planTakeOver(ctx context.Context, p *Plan, url string) error {
 	products := strings.Join(slices.Sorted(maps.Keys(old.Products)), ", ")
 	if h.backup == nil {
 		return refusef("another installation publishes in this store: %s is of %s, with the products [%s]", publish.HeadKey,
-			old.GeneratedAt.Format(time.RFC3339), products).WithHelp("take another prefix. If its servers are lost, add --from-backup. "+
+			topology.Clock(old.GeneratedAt), products).WithHelp("take another prefix. If its servers are lost, add --from-backup. "+
 			"If only its watchers are lost for good, delete %s", publish.HeadKey)
 	}
 	p.note("The store belongs to an installation with the products [%s]. Its hosts must stay off: they would be a second master.", products)

@@ -110,7 +110,7 @@ func (s *Session) Do(ctx context.Context, op string, f func(context.Context, *sq
 
 // Lines runs a query and returns the first column of each row. op names the operation in errors.
 func (s *Session) Lines(ctx context.Context, op, statement string) (lines []string, err error) {
-	return lines, s.RunWithTimeout(ctx, op, func(ctx context.Context) error {
+	err = s.RunWithTimeout(ctx, op, func(ctx context.Context) error {
 		rows, err := s.session.QueryContext(ctx, statement, nil)
 		if err != nil {
 			return err
@@ -130,6 +130,7 @@ func (s *Session) Lines(ctx context.Context, op, statement string) (lines []stri
 			}
 		}
 	})
+	return lines, err
 }
 
 // Expect announces queries that a ForReading session then sends in one round trip. They must be read-only and hold no user input.

@@ -115,7 +115,8 @@ func versionWithoutSettings(ctx context.Context, cfg conn.Login) (version string
 	plain.Params = nil
 	db := sql.OpenDB(cfg.Account.Connector(plain))
 	defer db.Close()
-	return version, db.QueryRowContext(ctx, versionSQL).Scan(&version)
+	err = db.QueryRowContext(ctx, versionSQL).Scan(&version)
+	return version, err
 }
 
 // unreachableFinding returns the finding for a server that could not be read. The remedy depends on contact and err, and may name account.

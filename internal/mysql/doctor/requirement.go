@@ -125,7 +125,7 @@ func (e *serverState) refine(name string, f Finding) Finding {
 
 // The texts of findings whose check could not be decided. Accounts created by an older "failoverd grants" may lack privileges.
 const (
-	unknownAtBoot   = "changed while the server ran and not Persisted: the value after the next start is not known"
+	unknownAtBoot   = "changed while the server ran and not persisted: the value after the next start is not known"
 	unknownFilters  = "not known: whether binlog_do_db or binlog_ignore_db is set, only REPLICATION CLIENT shows"
 	unknownAccounts = "not known: the control account cannot see whether accounts were made for host names"
 )

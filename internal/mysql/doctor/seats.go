@@ -19,7 +19,7 @@ func proposeSeats(discovered []foundServer) (topology.Chain, []Finding) {
 	case len(g.roots) == 0:
 		return chain, []Finding{wholeChain.unmet("one-master", "circular replication: every server has a source")}
 	case len(g.roots) > 1:
-		return chain, []Finding{wholeChain.unmet("one-master", "several servers have no Source: "+strings.Join(addrs(g.roots), ", ")).
+		return chain, []Finding{wholeChain.unmet("one-master", "several servers have no source: "+strings.Join(addrs(g.roots), ", ")).
 			withRemedy("correct the source of the others")}
 	}
 	master := g.roots[0]

@@ -206,10 +206,11 @@ func TestEventsAreAsAtTheMaster(t *testing.T) {
 		return notes
 	}
 	do(t, target, "SET GLOBAL super_read_only = OFF",
-		"CREATE EVENT d.late ON SCHEDULE EVERY 1 DAY STARTS '2030-01-01 00:00:00' DISABLE ON REPLICA DO DO 1")
+		"CREATE DEFINER = `ann@example.com`@`%` EVENT d.late ON SCHEDULE EVERY 1 DAY STARTS '2030-01-01 00:00:00' DISABLE ON REPLICA DO DO 1")
 	require.Len(t, asleep(), 1)
 	assert.Contains(t, asleep()[0].Text, "events that stay disabled: 2.")
-	assert.Contains(t, asleep()[0].Text, "EVENT `d`.`late` ENABLE; ALTER DEFINER = `root`@`localhost` EVENT `d`.`unknown` ENABLE")
+	assert.Contains(t, asleep()[0].Text,
+		"= `ann@example.com`@`%` EVENT `d`.`late` ENABLE; ALTER DEFINER = `root`@`localhost` EVENT `d`.`unknown` ENABLE")
 	do(t, target, "ALTER DEFINER = `root`@`localhost` EVENT `d`.`unknown` ENABLE", "ALTER EVENT d.late ENABLE")
 	assert.Empty(t, asleep())
 }

@@ -144,7 +144,7 @@ const (
 
 // sleepingEventsSQL makes the statements that wake the events that came by replication.
 // Without the clause the account would become their definer.
-const sleepingEventsSQL = "SELECT CONCAT('ALTER DEFINER = `', REPLACE(SUBSTRING_INDEX(DEFINER, '@', 1), '`', '``'), '`@`', " +
+const sleepingEventsSQL = "SELECT CONCAT('ALTER DEFINER = `', REPLACE(REGEXP_REPLACE(DEFINER, '@[^@]*$', ''), '`', '``'), '`@`', " +
 	"SUBSTRING_INDEX(DEFINER, '@', -1)," +
 	" '` EVENT `', REPLACE(EVENT_SCHEMA, '`', '``'), '`.`', REPLACE(EVENT_NAME, '`', '``'), '` ENABLE')" +
 	" FROM information_schema.EVENTS WHERE STATUS LIKE '%SIDE\\_DISABLED' ORDER BY EVENT_SCHEMA, EVENT_NAME"

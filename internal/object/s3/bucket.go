@@ -163,7 +163,7 @@ const floorRate = 512 << 10
 
 // timeoutFor is how long a call that carries size bytes may take.
 func (b *bucket) timeoutFor(size int64) time.Duration {
-	return b.timeout + time.Duration(max(size, 0))*time.Second/floorRate
+	return b.timeout + time.Duration(max(size, 0))*(time.Second/floorRate)
 }
 
 // Put implements object.Store.

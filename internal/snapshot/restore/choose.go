@@ -219,7 +219,7 @@ func (s *choosing) snapshot(ctx context.Context) (from snapshot.NamedStore, m sn
 	if t := s.line.Last(); t.Doubt != "" && s.Timeline == 0 && s.Snapshot == "" {
 		if t.Parent == 0 || s.ToGTIDs.Empty() && s.Before.Empty() && (s.ToTime.IsZero() || s.ToTime.After(t.Trusted)) {
 			return from, m, &AmbiguousError{t.Number, t.Parent, fmt.Sprintf("the backups on timeline %d may lack rows (%s), and those on "+
-				"timeline %d end at %s", t.Number, t.Doubt, t.Parent, t.Trusted.UTC().Format(time.RFC3339))}
+				"timeline %d end at %s", t.Number, t.Doubt, t.Parent, topology.Clock(t.Trusted))}
 		}
 		if s.line, err = s.timelines.Lineage(t.Parent); err != nil {
 			return from, m, err

@@ -157,7 +157,8 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 	}
 	result.Report.Notes = slices.DeleteFunc(result.Report.Notes, func(n snapshot.Note) bool { return n.Of != newerNote && !concerns(n, part) })
 	job.Notes = result.Report.Notes
-	return result, copyPart(ctx, job, point, target, o, &result.Report)
+	err = copyPart(ctx, job, point, target, o, &result.Report)
+	return result, err
 }
 
 // TemporaryError is a failure on the temporary server. The server to restore into is unchanged.

@@ -105,7 +105,8 @@ func (c Choice) Restore(ctx context.Context, server Server, o Options) (result R
 	}
 	result.GTIDs = c.Manifest.GTIDs.String()
 	if c.History == nil {
-		return result, c.checkExecuted(ctx, target.Executed, &result)
+		err = c.checkExecuted(ctx, target.Executed, &result)
+		return result, err
 	}
 	history := *c.History
 	history.Omit = o.omit()
