@@ -191,6 +191,16 @@ func (c *Chain) Close() error {
 	return errors.Join(failed, c.removeDir())
 }
 
+// Crashes says, for each server that ended although nobody killed or stopped it, what its error log has on that.
+func (c *Chain) Crashes() (text string) {
+	for _, s := range c.Servers {
+		if s.Died() {
+			text += fmt.Sprintf("mysqld of %s has ended (%v): %s\n", s.Name, s.process().failure, whyOf(s.ErrorLog))
+		}
+	}
+	return text
+}
+
 // NewDisk makes a disk that the chain closes with itself, at a path in its directory.
 func (c *Chain) NewDisk(ctx context.Context, path string) (*Disk, error) {
 	d, err := NewDisk(ctx, filepath.Join(c.Dir, path))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -101,7 +102,10 @@ func (r *roundTrip) switchTo(ctx context.Context, to string, epoch uint64) (time
 		return 0, err
 	}
 	state, err := r.client.Plan(ctx, accepted.Plan.ID, 0)
-	if err != nil || state.Outcome == nil {
+	if err == nil && state.Outcome == nil {
+		err = errors.New("the leader has no record of its end")
+	}
+	if err != nil {
 		return 0, fmt.Errorf("plan %d is done, but its times are not known: %w", accepted.Plan.ID, err)
 	}
 	return promote.Outage(promote.Switchover, state.Outcome.Phases, state.Outcome.Seen), nil

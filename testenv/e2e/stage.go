@@ -34,6 +34,7 @@ func NewStage(t *testing.T, o stage.Options) *stage.Stage {
 			assert.NotContains(t, p.Output(), raceReport, p.Name)
 		}
 		if t.Failed() {
+			t.Log(s.Chain.Crashes())
 			for _, w := range s.Watchers {
 				t.Logf("log of %s:\n%s", w.Name, w.Output())
 			}

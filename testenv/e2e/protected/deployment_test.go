@@ -100,7 +100,7 @@ func (d *deployment) report() {
 	status, _ := d.try("status", d.Product)
 	history, _ := d.try("history", d.Product, "-n", "20")
 	if d.t.Failed() {
-		d.t.Logf("\n%s\n%s", status, history)
+		d.t.Logf("\n%s%s\n%s", d.Chain.Crashes(), status, history)
 	}
 	if *logs == "" {
 		return

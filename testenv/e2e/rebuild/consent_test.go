@@ -1,6 +1,7 @@
 package rebuild
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
@@ -31,20 +34,24 @@ func TestNoDataGoesThatNobodyAgreedToLose(t *testing.T) {
 		}
 		return n
 	}
+	rebuilds := func() []journal.Entry {
+		return slices.DeleteFunc(e2e.Must(s.Client.History(ctx, s.Product, 200)),
+			func(e journal.Entry) bool { return !strings.HasPrefix(e.What, string(promote.Rebuild)) })
+	}
 	stays := func(says string) {
 		t.Helper()
 		require.NoError(t, s.Await(ctx, "a refusal", func(p api.Product) bool {
 			return e2e.Standing(p, dump.Name) == topology.Quarantined && p.Open == nil && p.Verdict.Rule == "server-quarantined" &&
 				strings.Contains(p.Verdict.Why+p.Waiting, says)
 		}))
-		entries := len(e2e.Must(s.Client.History(ctx, s.Product, 200)))
+		before := rebuilds()
 		for until := time.Now().Add(5 * time.Second); time.Now().Before(until); <-time.After(100 * time.Millisecond) {
 			require.Equal(t, 1, rows(dump, "reports.figures"), "its data is there")
 		}
-		assert.Len(t, e2e.Must(s.Client.History(ctx, s.Product, 200)), entries, "it is not tried again and again")
+		assert.Equal(t, before, rebuilds(), "it is not tried again and again")
 		code, out, errs := e2e.Command(t, s, "rebuild", s.Product, dump.Name, "--yes")
 		require.Equal(t, e2e.ExitRefused, code, out+errs)
-		assert.Contains(t, errs, says)
+		assert.Contains(t, strings.Join(strings.Fields(errs), " "), says)
 		assert.Contains(t, errs, "--accept-data-loss")
 	}
 	agreed := func() {
@@ -78,5 +85,6 @@ func TestNoDataGoesThatNobodyAgreedToLose(t *testing.T) {
 	}
 	stays("shop.old (MyISAM)")
 	agreed()
+	assert.GreaterOrEqual(t, len(rebuilds()), 2)
 	e2e.AssertNothingLost(t, s)
 }
