@@ -64,7 +64,7 @@ func TestCopiesThatAreNotThereAreExplained(t *testing.T) {
 		{"backup restore shop --new /nowhere --table a.b --as c. " + empty, exitUsage, "", []string{"is neither a table's name"}},
 		{"backup restore shop --new /nowhere --table a.b --as c --replace " + empty, exitUsage, "", []string{"--as and --replace"}},
 		{"backup restore shop --new /nowhere --to-time 2020-01-01T00:00:00Z " + empty, exitUsage, "",
-			[]string{"none from before 2020-01-01T00:00:00Z"}},
+			[]string{"none from before 2020-01-01 00:00:00 UTC"}},
 		{"backup restore shop --new /nowhere " + empty, exitUsage, "", []string{"shop has none yet"}},
 		{"backup run --config /nowhere", exitUsage, "", []string{"/nowhere"}},
 	} {

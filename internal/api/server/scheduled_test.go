@@ -46,7 +46,7 @@ func TestASwitchoverForLater(t *testing.T) {
 	p, _ := b.Product("shop")
 	assert.Nil(t, p.Open, "nothing is done yet")
 	e := refusal(t, "POST", path, ask(nil), http.StatusConflict)
-	assert.Contains(t, e.Message, "scheduled a switchover of shop for 2026-11-22T22:51:00Z already: kernel")
+	assert.Contains(t, e.Message, "scheduled a switchover of shop for 2026-11-22 22:51:00 UTC already: kernel")
 	assert.Contains(t, e.Help, "--cancel")
 
 	into[api.Ack](t, "DELETE", path, "")
