@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// addition is a server that is to be added to a chain.
+// addition holds the arguments and flags of "server add".
 type addition struct {
 	product string
 	server  topology.Server
@@ -34,7 +34,7 @@ type addition struct {
 	copy        restoreFlags
 }
 
-// added is what came of it, for programs.
+// added is what "server add" prints with -o json or -o yaml.
 type added struct {
 	Product string        `json:"product"`
 	Server  string        `json:"server"`
@@ -99,7 +99,7 @@ changes nothing when the server is in rotation already.`,
 	return c.remote(cmd)
 }
 
-// at parses HOST[:PORT].
+// at sets the server's host and port from HOST[:PORT].
 func (a *addition) at(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -153,6 +153,7 @@ func (c *cli) addServer(ctx context.Context, a addition) error {
 	return c.encodeAdded(a, done)
 }
 
+// encodeAdded prints the result of "server add" if -o asks for JSON or YAML.
 func (c *cli) encodeAdded(a addition, done added) error {
 	if a.output == asTable {
 		return nil
@@ -228,7 +229,7 @@ func (c *cli) confirmAddition(ctx context.Context, a addition, losesData bool) e
 	return c.confirm(ctx, fmt.Sprintf("Add %s to %s?", a.server.Name, a.product))
 }
 
-// repairNewcomer repairs the server's settings where this machine has the accounts.
+// repairNewcomer repairs a new server's MySQL settings, if this machine has a watcher's configuration with the accounts.
 func (c *cli) repairNewcomer(ctx context.Context, a addition) (repaired bool, err error) {
 	credentials, err := credentialsOf(a.config)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/inventory"
 )
 
-// application is what "apply" was asked for.
+// application holds the flags of "apply".
 type application struct {
 	file                       string
 	dryRun, prune, yes, detail bool
@@ -139,7 +139,7 @@ func (c *cli) readInventory(ctx context.Context, path string) ([]byte, error) {
 	return textfile.Read(path)
 }
 
-// printChange prints the findings first, so that the diff stands above the question.
+// printChange prints an inventory change. The doctor's findings come first, so that the diff is directly above the prompt.
 func (c *cli) printChange(change api.InventoryChange) {
 	if len(change.Findings) > 0 {
 		c.printFindings(change.Findings)

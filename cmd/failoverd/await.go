@@ -21,7 +21,7 @@ type leaderWait struct {
 	work, hint string
 	// every is the pause between two polls. A long poll needs none.
 	every time.Duration
-	// limit counts from the start of the wait. With sinceProgress it counts from the last call of advanced.
+	// limit counts from the start of the wait. With sinceProgress it counts from the last progress.
 	limit         time.Duration
 	sinceProgress bool
 	// silence is how long polls may fail in a row, leaderReturns if it is 0.
@@ -45,7 +45,7 @@ const (
 	ended
 )
 
-// pendingIfRetryable is the result of a poll that failed: it is repeated only while no leader can be reached.
+// pendingIfRetryable converts the error of a poll to its result: poll again if no leader was reachable, else end the wait.
 func pendingIfRetryable(err error) (pollResult, error) {
 	if api.IsRetryable(err) {
 		return pending, err
@@ -80,7 +80,7 @@ func (c *cli) await(ctx context.Context, w *leaderWait, poll func() (pollResult,
 	}
 }
 
-// advanced notes that the work got further.
+// advanced restarts the timeout, because the awaited work has made progress.
 func (w *leaderWait) advanced() { w.progress.renew() }
 
 // show puts what the work waits for on the progress line.
@@ -97,7 +97,7 @@ func (c *cli) sayWaiting(w *leaderWait, waitsFor string) {
 	w.waitsFor = waitsFor
 }
 
-// unanswered is the error of a wait whose polls keep failing. A poll may have its own words for that.
+// unanswered returns the error of a wait whose polls keep failing. A poll's own exitError is returned unchanged.
 func (w *leaderWait) unanswered(ctx context.Context, err error) error {
 	if own, is := errors.AsType[*exitError](err); is {
 		return own
@@ -108,7 +108,7 @@ func (w *leaderWait) unanswered(ctx context.Context, err error) error {
 	return unknown
 }
 
-// late is the error of a wait that has reached its limit.
+// late returns the error of a wait that has timed out.
 func (w *leaderWait) late() error {
 	state := "is not finished after"
 	if w.sinceProgress {
@@ -117,12 +117,12 @@ func (w *leaderWait) late() error {
 	return w.unfinished("%s %s %s%s", w.work, state, w.limit, strings.TrimSuffix(": "+w.waitsFor, ": "))
 }
 
+// unfinished returns an error with exit code 4 (not finished) and the wait's hint.
 func (w *leaderWait) unfinished(format string, args ...any) *exitError {
 	return exitf(exitUnknown, format, args...).withHint("%s", w.hint)
 }
 
-// repeat calls try until it no longer asks for that, or the limit is over, and returns its last error. It is for requests
-// whose refusal may pass.
+// repeat calls try until it returns again = false or limit has passed, and returns its last error. It is for temporary refusals.
 func (c *cli) repeat(ctx context.Context, limit time.Duration, try func(*progressLine) (again bool, err error)) error {
 	line := c.newProgressLine()
 	defer line.end()

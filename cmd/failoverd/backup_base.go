@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// baseOnce takes one physical base, and shows how it goes.
+// baseOnce takes one physical base backup, and shows its progress.
 func (c *cli) baseOnce(ctx context.Context, service *backup.Service) error {
 	line := c.newProgressLine()
 	m, err := service.OnceBase(ctx, func(p snapshot.Progress) { line.show(progressText(p.Bytes, p.Estimate, p.Elapsed)) })
@@ -30,7 +30,7 @@ func (c *cli) baseOnce(ctx context.Context, service *backup.Service) error {
 	return err
 }
 
-// orderBases asks the service for a physical base at each SIGUSR1, until ctx ends.
+// orderBases asks the dump service for a physical base backup at each SIGUSR1, until ctx ends.
 func orderBases(ctx context.Context, service *backup.Service) {
 	asked := make(chan os.Signal, 1)
 	signal.Notify(asked, syscall.SIGUSR1)
@@ -57,7 +57,7 @@ func (c *cli) printFiles(m snapshot.Manifest) {
 	c.printTable(t)
 }
 
-// toVerify yields each store with the name of m, and with that of the newest physical base if withBase is set and there is one.
+// toVerify yields the (store, snapshot ID) pairs to verify: m in every store and, if withBase is set, the newest physical base.
 func toVerify(ctx context.Context, repository *snapshot.Repository, m snapshot.Manifest,
 	withBase bool) iter.Seq2[snapshot.NamedStore, string] {
 	ids := []string{m.ID}

@@ -67,10 +67,10 @@ A physical base backup cannot be exported: a logical snapshot is taken instead.`
 	return cmd
 }
 
-// partial says that only a part of the server is asked for.
+// partial reports whether --table or --database limits the export.
 func (e *exportFlags) partial() bool { return len(e.tables)+len(e.databases) > 0 }
 
-// parse reads what was typed.
+// parse validates the flags and parses their values.
 func (e *exportFlags) parse() (err error) {
 	if e.dir == "" {
 		return errors.New("--to is empty")

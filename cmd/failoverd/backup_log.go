@@ -88,7 +88,7 @@ Passwords, hashes and the values of rows are never printed.`,
 	return cmd
 }
 
-// parse reads what was typed.
+// parse validates the flags and parses their values.
 func (l *logFlags) parse(now time.Time) (err error) {
 	for _, t := range []struct {
 		flag, text string
@@ -119,7 +119,7 @@ func (l *logFlags) parse(now time.Time) (err error) {
 	return err
 }
 
-// logFindings is what a search says after its transactions.
+// logFindings is the summary that "backup log" prints after the matching transactions.
 type logFindings struct {
 	// Complete is false if the search was interrupted or failed.
 	Complete bool      `json:"complete"`
@@ -197,7 +197,7 @@ func (c *cli) searchLog(ctx context.Context, l logFlags) error {
 	return errors.Join(err, printer.finish(found, l))
 }
 
-// undoCommand is the restore of what a transaction destroyed, from the same stores and timeline.
+// undoCommand returns the "backup restore" command that brings back what t destroyed, from the same stores and timeline.
 func (l logFlags) undoCommand(t search.Transaction) string {
 	var chosen []string
 	undo := l.filter.Undo(t)

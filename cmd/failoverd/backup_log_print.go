@@ -22,7 +22,7 @@ type logPrinter struct {
 
 func (c *cli) newLogPrinter(output format) *logPrinter { return &logPrinter{cli: c, output: output} }
 
-// transaction prints one. Its error ends the search, for example when the reader of a pipe has gone.
+// transaction prints one transaction. Its error ends the search, for example when the reader of a pipe has gone.
 func (p *logPrinter) transaction(t search.Transaction) error {
 	p.count++
 	if p.output == asTable {
@@ -47,7 +47,7 @@ func jsonLine(value any) (string, error) {
 	return printableJSON(strings.TrimSpace(b.String())), err
 }
 
-// lines has a line for each change, and one for each statement. Names are never cut, because people give them to commands.
+// lines formats a transaction: a line for each change and each statement. Names are never cut, because users pass them to commands.
 func (p *logPrinter) lines(t search.Transaction) string {
 	const layout = "%-23s  %-46s  %s  %9s  %s"
 	var lines []string
@@ -173,7 +173,7 @@ func tablesText(ids []snapshot.TableID) string {
 	return strings.Join(names, ", ")
 }
 
-// changesText names some changes in a sentence.
+// changesText describes up to three changes in words, such as "the DELETE of 5 rows in shop.orders".
 func changesText(changes []search.Change) string {
 	const most = 3
 	var parts []string
@@ -197,7 +197,7 @@ func changesText(changes []search.Change) string {
 	return strings.Join(parts, ", ")
 }
 
-// spanText names the time between two moments, either of which may be open.
+// spanText formats a time range. A zero time is an open end.
 func spanText(from, to time.Time) string {
 	switch {
 	case from.IsZero() && to.IsZero():

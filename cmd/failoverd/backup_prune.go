@@ -96,7 +96,7 @@ func (c *cli) retentionToPrune(ctx context.Context, repository *snapshot.Reposit
 	return snapshot.UnknownRetention, nil
 }
 
-// pruned is what a sweep of one store did, or would do.
+// pruned is what "backup prune" removed from one store, or would remove in a dry run.
 type pruned struct {
 	Store    string          `json:"store"`
 	DryRun   bool            `json:"dryRun"`

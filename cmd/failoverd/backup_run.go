@@ -125,7 +125,7 @@ func parsePolicyParts(names []string) (parts []snapshot.PolicyPart, err error) {
 	return parts, nil
 }
 
-// refusedIfPlain gives the refusal of unencrypted backups its exit code.
+// refusedIfPlain gives snapshot.ErrWouldBePlain (backups would be unencrypted) exit code 3. Other errors pass unchanged.
 func refusedIfPlain(err error) error {
 	if errors.Is(err, snapshot.ErrWouldBePlain) {
 		return &exitError{code: exitRefused, message: err.Error(), cause: err}
@@ -154,7 +154,7 @@ func (c *cli) printDumpCheck(found dump.Findings) error {
 	return nil
 }
 
-// dumpOnce takes one snapshot, and shows how it goes.
+// dumpOnce takes one snapshot, and shows its progress.
 func (c *cli) dumpOnce(ctx context.Context, service *backup.Service) error {
 	line := c.newProgressLine()
 	defer line.end()

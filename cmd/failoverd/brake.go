@@ -71,7 +71,7 @@ A failover or switchover that a person asks for is never stopped.`,
 	return c.remote(cmd)
 }
 
-// sayBrake says what the brake does and how to change that.
+// sayBrake prints the state of the global brake on automatic failovers, and how to change it.
 func (c *cli) sayBrake(b api.Brake) {
 	lately := fmt.Sprintf("%d of %d products failed over within 10 minutes", len(b.Failed), b.Products)
 	if len(b.Failed) > 0 {
@@ -96,7 +96,7 @@ func (c *cli) sayBrake(b api.Brake) {
 	}
 }
 
-// some are the first names, and how many more there are.
+// some joins the first names with commas, and adds "and N more" for the rest.
 func some(names []string, most int) string {
 	if len(names) <= most+1 {
 		return strings.Join(names, ", ")
@@ -104,7 +104,7 @@ func some(names []string, most int) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
-// untilText says when something ends.
+// untilText returns "until" and the time t, or "until" and otherwise if t is zero.
 func untilText(t time.Time, otherwise string) string {
 	if t.IsZero() {
 		return "until " + otherwise

@@ -26,7 +26,7 @@ const (
 
 var checkWords = []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
 
-// reading is one value of a check, with its thresholds.
+// reading is one measured value of a Nagios check, with its thresholds.
 type reading struct {
 	label  string
 	number float64 // infinite where it is not known, and that is as bad as can be
@@ -81,12 +81,12 @@ or 3 (UNKNOWN), as Nagios, Icinga and others expect.
 	return c.remote(cmd)
 }
 
-// checkIndex returns the place of a name in checks, or -1.
+// checkIndex returns the index in checks of the check with this name, or -1.
 func checkIndex(name string) int {
 	return slices.IndexFunc(checks, func(k check) bool { return k.name == name })
 }
 
-// askForCheck checks the arguments, and asks the watchers for what the check is about.
+// askForCheck validates the arguments of "check", and fetches the status that the check needs from the watchers.
 func (c *cli) askForCheck(ctx context.Context, args []string, timeout time.Duration) (status api.Status, err error) {
 	if len(args) == 0 || len(args) > 2 {
 		return status, errors.New("usage: failoverd check NAME [PRODUCT]; --help lists the names")
@@ -120,7 +120,7 @@ func (c *cli) askForCheck(ctx context.Context, args []string, timeout time.Durat
 	return status, nil
 }
 
-// sayCheck judges the status and prints the line. What is worst is said first.
+// sayCheck compares the check's values with the thresholds and prints the Nagios line, the worst problem first.
 func (c *cli) sayCheck(args []string, status api.Status, warning, critical string) error {
 	name := args[0]
 	readings, summary := checks[checkIndex(name)].read(status, len(args) == 2)
@@ -165,7 +165,7 @@ func (c *cli) sayCheck(args []string, status api.Status, warning, critical strin
 	return c.endCheck(name, state, summary, strings.Join(data, " "))
 }
 
-// checkFails says why nothing is known.
+// checkFails prints the Nagios state UNKNOWN with err as its reason.
 func (c *cli) checkFails(args []string, err error) error {
 	name := "check"
 	if len(args) > 0 {
@@ -179,7 +179,8 @@ func (c *cli) checkFails(args []string, err error) error {
 	return c.endCheck(name, checkUnknown, text, "")
 }
 
-// endCheck prints the only line. A line break or a bar within the text would end it for Nagios.
+// endCheck prints a Nagios plugin's one line, and returns its exit code as an error. It replaces line breaks and bars, which end the
+// text.
 func (c *cli) endCheck(name string, state int, text, data string) error {
 	text = strings.NewReplacer("\n", " ", "|", "/").Replace(text)
 	if data != "" {
@@ -194,7 +195,7 @@ func (c *cli) endCheck(name string, state int, text, data string) error {
 
 var plainLabel = regexp.MustCompile(`^[\w./:-]+$`)
 
-// data is the value as performance data: 'label'=value[unit];warning;critical;minimum.
+// data formats the value as Nagios performance data: 'label'=value[unit];warning;critical;minimum.
 func (r reading) data() string {
 	label := strings.ReplaceAll(r.label, "=", "_")
 	if !plainLabel.MatchString(label) {

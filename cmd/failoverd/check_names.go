@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// check is a row of what can be checked. read returns no readings when nothing is known, and why.
+// check is one check of "failoverd check". If nothing is known, read returns no values and the reason.
 type check struct {
 	name, about string
 	ofProducts  bool
@@ -30,7 +30,7 @@ var checks = []check{
 	{"config-age", "for how long a store has lacked the published config (60, 300)", false, readConfigAge},
 }
 
-// fact is a reading that is critical unless it is true.
+// fact returns a check value that is 1 if the condition holds, and otherwise 0 and CRITICAL.
 func fact(label string, is bool, otherwise string) reading {
 	r := reading{label: label, critical: "1:", text: otherwise}
 	if is {
@@ -82,6 +82,7 @@ func readWriter(s api.Status, _ bool) (out []reading, summary string) {
 	return out, summary
 }
 
+// readProtection is the Nagios check that every acknowledged write is on two servers.
 func readProtection(s api.Status, one bool) (out []reading, summary string) {
 	for _, p := range s.Products {
 		if p.Policy.Durability == topology.SemiSync || one { // elsewhere it is as somebody wants it
@@ -195,7 +196,7 @@ func readDrillAge(s api.Status, _ bool) (out []reading, summary string) {
 	return out, overProducts(out, summary, "restore drills pass")
 }
 
-// overProducts is the summary for the backups of more than one product, or of none.
+// overProducts picks the summary of a backup check by the number of products: ofOne, ofAll, or a text for none.
 func overProducts(out []reading, ofOne, ofAll string) string {
 	products := 0
 	for _, r := range out {
@@ -212,6 +213,7 @@ func overProducts(out []reading, ofOne, ofAll string) string {
 	return ofAll
 }
 
+// readFollowers is the Nagios check for web servers that run on an old config or have stopped reporting.
 func readFollowers(s api.Status, _ bool) ([]reading, string) {
 	f := s.Followers
 	if f == nil {
@@ -226,6 +228,7 @@ func readFollowers(s api.Status, _ bool) ([]reading, string) {
 	return []reading{behind, silent, known}, fmt.Sprintf("%d web servers run on the newest config", f.Known)
 }
 
+// readConfigAge is the Nagios check of how long each object store has lacked the newest published config.
 func readConfigAge(s api.Status, _ bool) (out []reading, summary string) {
 	for _, store := range s.Head.Stores {
 		text := fmt.Sprintf("the store %s has lacked the newest config for %s", store.Name, console.Age(store.BehindMs))

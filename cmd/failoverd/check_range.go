@@ -15,7 +15,7 @@ type alertRange struct {
 	inside     bool
 }
 
-// parseRange takes an empty text for a range that never alerts.
+// parseRange parses a Nagios threshold range. An empty text is a range that never alerts.
 func parseRange(text string) (alertRange, error) {
 	r := alertRange{text: text, start: math.Inf(-1), end: math.Inf(1)}
 	if text == "" {

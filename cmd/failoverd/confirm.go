@@ -11,13 +11,13 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 )
 
-// The ways on when no question can be asked.
+// The hints for a command that needs confirmation and has no terminal.
 const (
 	yesOnly     = "use --yes to go ahead"
 	yesOrDryRun = yesOnly + ", or --dry-run to see what would be done"
 )
 
-// mayAsk says, before anything is done, whether a question could be answered. hint is what to do if not.
+// mayAsk returns a usage error with hint if a confirmation is needed (no --yes) and there is no terminal. Call it before any change.
 func (c *cli) mayAsk(yes bool, hint string) error {
 	if yes || c.inTerminal {
 		return nil
@@ -29,7 +29,7 @@ func yesFlag(cmd *cobra.Command, yes *bool) {
 	cmd.Flags().BoolVarP(yes, "yes", "y", false, "do not ask")
 }
 
-// confirmUnless is confirm, unless yes has answered the question already.
+// confirmUnless asks for confirmation, unless yes (--yes) is set.
 func (c *cli) confirmUnless(ctx context.Context, yes bool, question string) error {
 	if yes {
 		return nil
@@ -37,7 +37,7 @@ func (c *cli) confirmUnless(ctx context.Context, yes bool, question string) erro
 	return c.confirm(ctx, question)
 }
 
-// confirm asks on the terminal. Everything but yes is a no, the end of ctx included.
+// confirm asks a yes/no question on the terminal. It returns an error for any answer but yes, and when ctx ends.
 func (c *cli) confirm(ctx context.Context, question string) error {
 	switch strings.ToLower(strings.TrimSpace(c.question(ctx, question+" [y/N] "))) {
 	case "y", "yes":
@@ -46,8 +46,7 @@ func (c *cli) confirm(ctx context.Context, question string) error {
 	return exitf(exitRefused, "nothing was changed")
 }
 
-// confirmName asks for a name to be typed, for what cannot be undone: a y is too
-// quickly typed.
+// confirmName makes the user type name to confirm an irreversible action, because "y" is typed too quickly.
 func (c *cli) confirmName(ctx context.Context, warning, name string) error {
 	if strings.TrimSpace(c.question(ctx, fmt.Sprintf("%s Type %s to go ahead: ", c.paint(console.Bad, warning), name))) == name {
 		return nil
@@ -55,7 +54,7 @@ func (c *cli) confirmName(ctx context.Context, warning, name string) error {
 	return exitf(exitRefused, "that was not %q: nothing was changed", name)
 }
 
-// question asks for a line on the terminal, empty when none comes.
+// question prints a question and reads one line from the terminal. It returns "" if there is no answer.
 func (c *cli) question(ctx context.Context, question string) string {
 	fmt.Fprint(c.err, question)
 	if c.lines == nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// connection is how to reach the watchers.
+// connection holds the watchers' addresses and the client's TLS files.
 type connection struct {
 	endpoints     []string
 	ca, cert, key string
@@ -50,7 +50,7 @@ func splitEndpoints(list string) []string {
 	return endpoints
 }
 
-// or returns c with the values of other in place of those that it lacks.
+// or returns c with its empty fields taken from other.
 func (c connection) or(other connection) connection {
 	if len(c.endpoints) == 0 {
 		c.endpoints = other.endpoints
@@ -80,7 +80,7 @@ func (c connection) tls() (*tls.Config, error) {
 	return nil, usagef("--ca, --cert and --key (or FAILOVERD_CA, _CERT and _KEY, or ca, cert and key in client.yaml) go together")
 }
 
-// unreadable is the error of a file that the connection needs.
+// unreadable returns the usage error for a client file or certificate that cannot be read, with a hint if permission is denied.
 func unreadable(err error) error {
 	e := &exitError{code: exitUsage, message: err.Error(), cause: err}
 	if errors.Is(err, fs.ErrPermission) {

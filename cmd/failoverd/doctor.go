@@ -80,7 +80,7 @@ when anything still does.`,
 	return c.remote(cmd)
 }
 
-// sayCertificates is for the watchers' installation, not for a server that is examined from here.
+// sayCertificates prints the certificates that expire soon. It does nothing if installed is false (doctor --addr).
 func (c *cli) sayCertificates(ctx context.Context, installed bool) {
 	if !installed {
 		return
@@ -115,7 +115,7 @@ func (c *cli) examineProducts(ctx context.Context, products []string) ([]api.Fin
 	return findings, nil
 }
 
-// examine checks one server from here.
+// examine runs the doctor's checks on one server directly, with the accounts in the watcher configuration at path.
 func examine(ctx context.Context, addr, path string) ([]api.Finding, error) {
 	server, err := serverAt(addr)
 	if err != nil {
@@ -128,7 +128,7 @@ func examine(ctx context.Context, addr, path string) ([]api.Finding, error) {
 	return app.Findings("", doctor.Examine(ctx, server, credentials).Findings), nil
 }
 
-// printExamination prints the problems, the statements that repair them, and a sum. With all it prints the checks that passed too.
+// printExamination prints the problems, the SQL that repairs them, and totals. With all it also prints the checks that passed.
 func (c *cli) printExamination(found []api.Finding, all bool) {
 	printed := c.printFindings(slices.DeleteFunc(slices.Clone(found), func(f api.Finding) bool {
 		return f.Level == api.LevelOK && f.Fix == "" && !all

@@ -20,7 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// fixing is what "doctor --fix" was asked for.
+// fixing holds the arguments and flags of "doctor --fix".
 type fixing struct {
 	products    []string
 	addr        string
@@ -28,8 +28,7 @@ type fixing struct {
 	yes, dryRun bool
 }
 
-// fix puts right, from here, what can be while the servers work. Its exit code is
-// that of doctor afterwards.
+// fix runs "doctor --fix": it repairs the settings that can change while the servers run. It exits as "doctor" would afterwards.
 func (c *cli) fix(ctx context.Context, f fixing) error {
 	if err := c.mayAsk(f.yes || f.dryRun, yesOrDryRun); err != nil {
 		return err
@@ -66,7 +65,7 @@ func (c *cli) fix(ctx context.Context, f fixing) error {
 	return c.concludeFix(remedies, several(changed, "setting")+" changed")
 }
 
-// chainsToFix are the chains as the watchers have them, or one server alone.
+// chainsToFix returns the chains of the chosen products from the watchers' inventory, or a chain of one server for --addr.
 func (c *cli) chainsToFix(ctx context.Context, f fixing) ([]topology.Chain, error) {
 	if f.addr != "" {
 		server, err := serverAt(f.addr)
@@ -100,7 +99,7 @@ func (c *cli) chainsToFix(ctx context.Context, f fixing) ([]topology.Chain, erro
 	return chains, nil
 }
 
-// remedyRemarks are the changes that will be made, and the findings that are left to a person.
+// remedyRemarks returns report items for the changes that "doctor --fix" will make, and for the problems left to the operator.
 func remedyRemarks(remedies []doctor.Remedy) (remarks []remark) {
 	for _, r := range remedies {
 		for _, f := range r.Fixes {
@@ -136,7 +135,7 @@ func (c *cli) applyRemedy(ctx context.Context, r doctor.Remedy, credentials mysq
 	return changed
 }
 
-// concludeFix says what is still wrong, and fails when any of it is an error.
+// concludeFix prints how many errors and warnings remain after "doctor --fix", and fails if an error remains.
 func (c *cli) concludeFix(remedies []doctor.Remedy, did string) error {
 	wrong := doctor.CountByLevel(remedies)
 	c.printf("%s: %s, %s left\n", did, several(wrong[doctor.Fail], "error"), several(wrong[doctor.Warn], "warning"))
@@ -155,7 +154,7 @@ func serverAt(addr string) (topology.Server, error) {
 	return topology.Server{Name: addr, Host: host, Port: port}, nil
 }
 
-// credentialsOf are the accounts of a watcher's configuration file.
+// credentialsOf reads the MySQL accounts from a watcher's configuration file.
 func credentialsOf(path string) (mysql.Credentials, error) {
 	cfg, err := config.Load(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -169,7 +168,7 @@ func credentialsOf(path string) (mysql.Credentials, error) {
 	return app.Credentials(cfg.MySQL)
 }
 
-// productCredentials returns the accounts of the files with the product's own passwords, if it has any.
+// productCredentials returns files (the accounts of watcher.yaml) with the product's own passwords, if it has any.
 func (c *cli) productCredentials(ctx context.Context, product string, files mysql.Credentials) (mysql.Credentials, error) {
 	client, err := c.client()
 	if err != nil {

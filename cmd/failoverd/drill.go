@@ -111,7 +111,7 @@ func (c *cli) printDrill(r snapshot.DrillReport, output format) error {
 	return nil
 }
 
-// restoreText is how far a restore is, in a line.
+// restoreText formats the progress of a restore as one line.
 func restoreText(p restore.Progress) string {
 	text := p.Phase
 	if p.Total > 0 {

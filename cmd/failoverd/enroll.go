@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
-// setup has the flags that "init" and "enroll" share, and shows their work.
+// setup holds the flags that "init" and "enroll" share, and prints the plan and progress of a host's set-up.
 type setup struct {
 	*cli
 	options     enroll.Options
@@ -76,7 +76,7 @@ func (s *setup) report(ctx context.Context, outcome []string, err error) error {
 	return err
 }
 
-// Propose prints the plan, and asks.
+// Propose prints the set-up plan and asks for confirmation. It returns false in a dry run.
 func (s *setup) Propose(ctx context.Context, plan enroll.Plan) (bool, error) {
 	for _, warning := range plan.Warnings {
 		s.say("warning: ", warning)
@@ -100,7 +100,7 @@ func (s *setup) Propose(ctx context.Context, plan enroll.Plan) (bool, error) {
 	return err == nil, err
 }
 
-// Waits prints what a step waits for, when that is new, and at most once in two seconds.
+// Waits prints what a set-up step waits for, if that has changed, at most once in two seconds.
 func (s *setup) Waits(text string) {
 	if text != s.waited && time.Since(s.waitedAt) >= 2*time.Second {
 		s.waited, s.waitedAt = text, time.Now()

@@ -22,7 +22,7 @@ func (c *cli) enrolledFile(name string) (path string, has bool) {
 	return path, c.systemClient != "" && noList == nil && noFile == nil
 }
 
-// hostConnection returns the connection of an enrolled host's service, of the one that may do most. It is zero on any other host.
+// hostConnection returns the connection with the most privileged service certificate of this enrolled host. It is zero on other hosts.
 func (c *cli) hostConnection() connection {
 	for _, role := range []string{pki.RoleDump, pki.RoleGuard, pki.RoleFollower} {
 		if cert, has := c.enrolledFile(role + ".crt"); has {

@@ -58,14 +58,14 @@ func (e *exitError) withHint(format string, args ...any) *exitError {
 	return e
 }
 
-// usageError is for what was typed or written in a file, and is wrong.
+// usageError wraps an error in the command line or a configuration file, and gives it exit code 2.
 func usageError(err error) error {
 	return &exitError{code: exitUsage, message: err.Error(), cause: err}
 }
 
 func usagef(format string, args ...any) error { return usageError(fmt.Errorf(format, args...)) }
 
-// explainError finds an error's exit code and hint.
+// explainError converts any error to an exitError with an exit code and a hint.
 func explainError(ctx context.Context, err error) *exitError {
 	if known, ok := errors.AsType[*exitError](err); ok {
 		return known
@@ -103,7 +103,7 @@ func codeOf(code api.Code) int {
 	return exitFailed
 }
 
-// isCobraUsage knows the complaints of cobra's own commands for completion, which have no type.
+// isCobraUsage reports whether err is a usage error of cobra's own completion commands. These errors have no type.
 func isCobraUsage(err error) bool {
 	return strings.HasPrefix(err.Error(), "unknown command") || strings.HasPrefix(err.Error(), "requires at least")
 }

@@ -96,6 +96,7 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 	}
 }
 
+// printFitness prints why a chain is not protected, the requirements that its servers fail, and its warnings.
 func (c *cli) printFitness(f api.Fitness) {
 	if f.ProtectedWhy != "" {
 		c.say("  ", "not protected: "+f.ProtectedWhy)
@@ -108,7 +109,7 @@ func (c *cli) printFitness(f api.Fitness) {
 	}
 }
 
-// printViews has a line per server and a column per watcher.
+// printViews prints the probe results as a table, with a row for each server and a column for each watcher.
 func (c *cli) printViews(views []topology.View) {
 	if len(views) == 0 {
 		c.println("\nno watcher has a view")
@@ -140,6 +141,7 @@ func (c *cli) printViews(views []topology.View) {
 	c.printTable(t)
 }
 
+// sightingCell formats one watcher's probe result for one server as a table cell.
 func sightingCell(s topology.Sighting) cell {
 	switch {
 	case s.Contact == "":

@@ -56,7 +56,7 @@ when its ackers cannot be reached (split brain).`,
 	return c.remote(cmd)
 }
 
-// needReason asks for the reason when the flag is missing and a person is at the terminal.
+// needReason prompts for a missing --reason on a terminal, and fails if there is still none. A dry run needs no reason.
 func (c *cli) needReason(ctx context.Context, o *order, command string) error {
 	if strings.TrimSpace(o.reason) != "" || o.dryRun {
 		return nil
@@ -71,7 +71,7 @@ func (c *cli) needReason(ctx context.Context, o *order, command string) error {
 	return nil
 }
 
-// sayLoss says how much a failover may lose, and what to do against it.
+// sayLoss prints what a failover may lose, and which server must be fenced by hand first.
 func (c *cli) sayLoss(indent, from string, loss *promote.Loss) {
 	c.sayLost(indent, from, loss)
 	if fence := console.TwoMasters(from, loss); fence != "" {
@@ -79,7 +79,7 @@ func (c *cli) sayLoss(indent, from string, loss *promote.Loss) {
 	}
 }
 
-// sayLost says how much a failover may have lost.
+// sayLost prints what a failover may have lost.
 func (c *cli) sayLost(indent, from string, loss *promote.Loss) {
 	for _, sentence := range console.Lost(from, loss) {
 		c.say(indent+"- ", sentence)

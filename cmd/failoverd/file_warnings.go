@@ -2,7 +2,7 @@ package main
 
 import "fmt"
 
-// warnAboutFile prints what is doubtful in a configuration file that was accepted.
+// warnAboutFile prints the warnings about a valid configuration file to standard error.
 func (c *cli) warnAboutFile(warnings []error) {
 	for _, warning := range warnings {
 		fmt.Fprintf(c.err, "failoverd: warning: %v\n", warning)

@@ -10,17 +10,17 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 )
 
-// remark is what doctor says of one check at one server.
+// remark is the doctor's result for one check at one server, ready for printing.
 type remark struct {
 	at           place
 	level, check string
 	lines        []remarkLine
 }
 
-// place is a server, or a whole product if server is empty.
+// place names a server of a product, or the whole product if server is empty.
 type place struct{ product, server string }
 
-// remarkLine is a line below a remark's heading.
+// remarkLine is a line below the heading of an item in the doctor's report.
 type remarkLine struct {
 	label, text string
 	// copied is for a statement, which is never wrapped.
@@ -30,7 +30,7 @@ type remarkLine struct {
 // levelFix is the level of a change that "doctor --fix" will make.
 const levelFix = "fix"
 
-// remarkLevels are in the order of printing.
+// remarkLevels are the levels of the doctor's report, in the order of printing.
 var remarkLevels = []string{levelFix, api.LevelError, api.LevelWarn, api.LevelOK}
 
 var remarkStyles = map[string]console.Style{levelFix: console.Good, api.LevelError: console.Bad, api.LevelWarn: console.Warn,
@@ -57,7 +57,7 @@ func (c *cli) printFindings(found []api.Finding) map[string]int {
 	return c.printRemarks(remarks)
 }
 
-// printRemarks prints the remarks of one level and check under one heading, and returns the number of headings by level.
+// printRemarks prints the items of one level and check under one heading, and returns the number of headings by level.
 func (c *cli) printRemarks(remarks []remark) map[string]int {
 	printed := map[string]int{}
 	slices.SortStableFunc(remarks, func(a, b remark) int {
@@ -70,7 +70,8 @@ func (c *cli) printRemarks(remarks []remark) map[string]int {
 	return printed
 }
 
-// printAlike prints each line of the remarks once. A line that is not true of all their servers names its own.
+// printAlike prints report items of the same check under one heading, each line once. A line that applies to only some servers names
+// them.
 func (c *cli) printAlike(alike []remark) {
 	const indent = "      "
 	type lineAt struct {
@@ -123,7 +124,7 @@ func (c *cli) printAlike(alike []remark) {
 	}
 }
 
-// placesText names servers after their products, such as "shop db1, db2; wiki db1".
+// placesText lists servers by product, such as "shop db1, db2; wiki db1".
 func placesText(places []place) string {
 	var products []string
 	for _, ofProduct := range groupBy(places, func(p place) string { return p.product }) {

@@ -86,7 +86,7 @@ func useStoreKeys(config string) {
 	}
 }
 
-// openFollowed opens the stores that a web server reads.
+// openFollowed opens the object stores from which a web server reads the published config.
 func openFollowed(ctx context.Context, cfg *follow.Config) (err error) {
 	if cfg.StoreURL != "" {
 		if cfg.Store, err = s3.Open(ctx, cfg.StoreURL, s3.Options{}); err != nil {

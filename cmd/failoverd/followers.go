@@ -80,7 +80,7 @@ func (c *cli) reloadCell(r *api.Reload) cell {
 	return cell{fmt.Sprintf("%s, %s ago", text, console.Age(max(0, c.now().Sub(r.At).Milliseconds()))), look}
 }
 
-// whyBehind is what is known of why a web server runs on an old config.
+// whyBehind returns why a web server runs on an old config, or "" if that is unknown.
 func whyBehind(f api.Follower) string {
 	switch {
 	case f.Refusing && f.Refused != "":
@@ -118,12 +118,11 @@ func (s *share) Set(text string) error {
 	return nil
 }
 
-// reached says whether so many of all are enough.
+// reached reports whether moved is at least this percentage of all.
 func (s share) reached(moved, all int) bool { return moved*100 >= int(s)*all }
 
-// waitFor splits the web servers into those that have moved and those that are waited for. One that did not report
-// before the switchover, and does not now, may be gone: it is neither. One that a new leader has not heard of yet is
-// waited for.
+// waitFor counts the web servers that run on epoch, and lists those still awaited, including any that a new leader has not heard
+// from. One that was silent before the switchover and still is may be gone, and is left out.
 func waitFor(now, before api.Followers, product string, epoch uint64) (moved int, missing []api.Follower) {
 	type key struct{ name, host, id string }
 	counted := map[key]api.Follower{}
@@ -151,7 +150,7 @@ func waitFor(now, before api.Followers, product string, epoch uint64) (moved int
 // reportWithin is how soon after a switchover every web server that moved has reported, also to a new leader.
 const reportWithin = 15 * time.Second
 
-// awaitFollowers checks which web servers there are before a switchover, and returns what waits for them after it.
+// awaitFollowers records the web servers before a switchover, and returns a function that waits for them to use the new master.
 func (c *cli) awaitFollowers(ctx context.Context, product string, enough share,
 	o order) (func(context.Context, promote.Plan) error, error) {
 	if o.wait <= 0 {
@@ -202,6 +201,7 @@ func (c *cli) awaitFollowers(ctx context.Context, product string, enough share,
 // namesMost is how many web servers a message names.
 const namesMost = 20
 
+// stayedBehind returns the error (exit code 7) for a finished switchover that too few web servers have picked up.
 func stayedBehind(plan promote.Plan, moved int, missing []api.Follower, err error) error {
 	out := &exitError{code: exitBehind, hint: "\"failoverd followers\" says why; they take the config as soon as they can", cause: err,
 		message: fmt.Sprintf("%s is the master of %s, but %d of %s do not run on epoch %d yet", plan.Target, plan.Product, len(missing),

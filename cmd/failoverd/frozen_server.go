@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// whileAnswering runs work, and ends it if the MySQL server freezes. hint then says how to go on.
+// whileAnswering runs work, and cancels it if the MySQL server stops answering. The error then carries hint.
 func (c *cli) whileAnswering(ctx context.Context, server mysql.Config, hint string, work func(context.Context) error) error {
 	ctx, stop := conn.WhileAnswering(ctx, server.Login(), c.limit(serverSilence))
 	defer stop()

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/load"
 )
 
-// granting is what "grants" was asked for.
+// granting holds the flags of "grants".
 type granting struct {
 	config, initFile, host string
 	writeProbe, withDump   bool
@@ -118,7 +118,7 @@ func (g granting) statements(grants func(conn.Accounts) []string) []string {
 	return conn.ForHost(statements, g.host)
 }
 
-// writeInitFile writes what makes the accounts at a server that is not in a chain yet.
+// writeInitFile writes the SQL file that creates failoverd's accounts on a server that is not in a chain yet.
 func (c *cli) writeInitFile(g granting) error {
 	if g.config != "" {
 		credentials, err := credentialsOf(g.config)

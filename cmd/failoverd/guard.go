@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/rewind"
 )
 
-// guardAnswer is a little more than the leader takes to answer a guard. What takes longer was lost on the way.
+// guardAnswer is a little longer than the leader takes to answer a guard's long poll. A later answer counts as lost.
 const guardAnswer = 5 * time.Second
 
 func (c *cli) guardCommand() *cobra.Command {

@@ -22,7 +22,7 @@ func (c *cli) guardClient() (*api.Client, error) {
 	return c.client()
 }
 
-// readGuardEnv takes from a file what the flags do not say about the connection. The file may be missing.
+// readGuardEnv fills the connection settings that flags left empty from an environment file. The file may be missing.
 func (c *cli) readGuardEnv(path string) error {
 	with := &c.connection
 	env, err := systemd.ReadEnvironmentFile(path)

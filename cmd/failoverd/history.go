@@ -100,7 +100,7 @@ func (c *cli) printEntry(e journal.Entry) {
 	}
 }
 
-// printNote prints a step that is over: how long it took, what it did, and what came of it.
+// printNote prints a finished step of a plan: its duration, its action and its result.
 func (c *cli) printNote(indent string, n promote.Note) {
 	mark, text := c.paint(console.Good, "✓"), console.PlainStep(n.Step)
 	if n.Failed {

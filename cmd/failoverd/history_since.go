@@ -44,7 +44,7 @@ func (s *since) parse(cmd *cobra.Command, now time.Time, n *int) error {
 	return nil
 }
 
-// entriesSince returns the entries from the flag's time on, and says how that time was read.
+// entriesSince returns the history entries from --since on, and prints to standard error how it understood that time.
 func (c *cli) entriesSince(s since, entries []journal.Entry) []journal.Entry {
 	entries = slices.DeleteFunc(entries, func(e journal.Entry) bool { return e.At.Before(s.at) })
 	switch {

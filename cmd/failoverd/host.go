@@ -91,7 +91,7 @@ address, run "failoverd token create --replace NAME" instead.`,
 	return c.remote(cmd)
 }
 
-// removeHost shows the steps, asks, and has the leader take them.
+// removeHost shows the steps of a host's removal, asks for confirmation, and has the leader carry them out.
 func (c *cli) removeHost(ctx context.Context, client *api.Client, r hostRemoval) (api.HostRemoval, error) {
 	if err := c.mayAsk(r.yes || r.DryRun, yesOrDryRun); err != nil {
 		return api.HostRemoval{}, err
@@ -135,7 +135,7 @@ func (c *cli) removeHost(ctx context.Context, client *api.Client, r hostRemoval)
 	return done, nil
 }
 
-// sayNotes prints the notes that were not said before.
+// sayNotes prints the notes that are not in said, the list of those already printed.
 func (c *cli) sayNotes(notes, said []string) {
 	for _, note := range notes {
 		if !slices.Contains(said, note) {
@@ -144,6 +144,7 @@ func (c *cli) sayNotes(notes, said []string) {
 	}
 }
 
+// saySecrets lists the secrets that a removed host knew, and how to change each.
 func (c *cli) saySecrets(r api.HostRemoval) {
 	if len(r.Secrets) > 0 {
 		c.sayf("", "If others may get at the disk of %s, change what it knew:", r.Host.Name)
@@ -156,7 +157,7 @@ func (c *cli) saySecrets(r api.HostRemoval) {
 // removalTimeout is how long the plans of a removal may take.
 const removalTimeout = 5 * time.Minute
 
-// awaitRemoval repeats the request until it is done. It bears with a refusal that may pass, and with an election.
+// awaitRemoval repeats the request to remove a host until it is done. It retries after a stale refusal and during an election.
 func (c *cli) awaitRemoval(ctx context.Context, client *api.Client, name string, ask api.RemoveHostRequest) (api.HostRemoval, error) {
 	w := &leaderWait{work: "the removal of " + name, hint: "the same command continues from here", every: pollEvery,
 		limit: c.limit(removalTimeout), silence: c.refusalTimeout()}

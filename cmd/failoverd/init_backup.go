@@ -61,7 +61,7 @@ func (b *firstBackup) addTo(in *enroll.Installation) error {
 	return nil
 }
 
-// Describe says what a restore would bring.
+// Describe returns which snapshot and point in time the restore would reach.
 func (b *firstBackup) Describe(ctx context.Context) (string, error) {
 	repository, _, err := b.openRepository(ctx, b.from, b.product)
 	if err != nil {
@@ -97,7 +97,7 @@ func (b *firstBackup) Policy(ctx context.Context) (topology.Policy, error) {
 	return policy, err
 }
 
-// endOf returns the moment of the last change that a restore brings.
+// endOf returns the time of the last change that a restore includes.
 func endOf(choice restore.Choice) time.Time {
 	if h := choice.History; h != nil && h.Last.After(choice.Manifest.Point) {
 		return h.Last
@@ -105,7 +105,7 @@ func endOf(choice restore.Choice) time.Time {
 	return choice.Manifest.Point
 }
 
-// checkSilent refuses backups that still grow: their chain is alive, and would go on beside the restored one.
+// checkSilent refuses backups that still grow: their chain is alive, and would keep running beside the restored one.
 func (b *firstBackup) checkSilent(ctx context.Context, repository *snapshot.Repository) error {
 	end := func() time.Time {
 		choice, _ := restore.Choose(ctx, repository, restore.Wanted{}) // a backup without a usable end does not grow
@@ -125,7 +125,7 @@ func (b *firstBackup) checkSilent(ctx context.Context, repository *snapshot.Repo
 		hint: "stop them first. For a copy beside the running chain, use \"failoverd backup restore\""}
 }
 
-// Restore fills the server.
+// Restore restores the backup into the server at addr.
 func (b *firstBackup) Restore(ctx context.Context, addr, user, passwordFile string) error {
 	b.into, b.user, b.password, b.member = addr, user, passwordFile, true
 	_, err := b.restoreBackup(ctx, b.product, b.restoreFlags)

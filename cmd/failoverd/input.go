@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// input returns standard input as a reader that gives up at Ctrl-C, and when a pipe stays silent. A person may take any time.
+// input returns standard input as a reader that fails at Ctrl-C, and when a pipe stays idle too long. A terminal has no timeout.
 func (c *cli) input(ctx context.Context) io.Reader {
 	return readerFunc(func(p []byte) (int, error) {
 		type result struct {

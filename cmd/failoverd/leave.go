@@ -38,7 +38,7 @@ go on, run "failoverd host remove" first.`,
 	return cmd
 }
 
-// keepLoginsCommand is for deploy/mysqld-logins.conf.
+// keepLoginsCommand returns the hidden command that deploy/mysqld-logins.conf runs, so that a cloned server keeps this host's passwords.
 func keepLoginsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "keep-logins",

@@ -24,7 +24,7 @@ func main() {
 	os.Exit(code)
 }
 
-// streams are a command's surroundings, so that tests can be them.
+// streams holds a command's standard streams, environment and clock, so that tests can replace them.
 type streams struct {
 	in                      io.Reader
 	out, err                io.Writer

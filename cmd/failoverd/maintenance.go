@@ -52,7 +52,7 @@ is confirmed to have no errant transactions.`,
 	return c.remote(cmd)
 }
 
-// productsAndServers completes a product's name, then its servers'.
+// productsAndServers is the shell completion for a product's name, followed by one of its servers.
 func (c *cli) productsAndServers(cmd *cobra.Command, args []string, to string) ([]string, cobra.ShellCompDirective) {
 	if len(args) != 1 {
 		return c.products(cmd, args, to)

@@ -47,7 +47,7 @@ servers' data is affected, and asks at a terminal. Run "failoverd doctor" first.
 	return c.remote(cmd)
 }
 
-// beforeAuto says what failoverd will do at once, and asks when a person is at the terminal. Scripts are not asked.
+// beforeAuto prints what failoverd will do at once in mode auto, and asks for confirmation on a terminal. Scripts are not asked.
 func (c *cli) beforeAuto(ctx context.Context, client *api.Client, product string, yes bool) error {
 	e, err := client.Explain(ctx, product)
 	if err != nil {

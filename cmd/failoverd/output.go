@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/yamlfile"
 )
 
-// format is the value of -o.
+// format is the output format of -o: table, json or yaml.
 type format string
 
 const (
@@ -22,7 +22,7 @@ const (
 	asYAML  format = "yaml"
 )
 
-// formatFlag adds -o.
+// formatFlag adds the flag -o (--output) to cmd.
 func formatFlag(cmd *cobra.Command, to *format) {
 	*to = asTable
 	cmd.Flags().VarP(to, "output", "o", "`format`: table, json or yaml")
@@ -44,7 +44,7 @@ func (f *format) Set(text string) error {
 	return fmt.Errorf("%q is not table, json or yaml", text)
 }
 
-// encode prints a document for programs.
+// encode prints document as JSON or YAML.
 func (c *cli) encode(f format, document any) error {
 	data, err := json.MarshalIndent(document, "", "  ")
 	if err == nil && f == asYAML {
@@ -57,7 +57,7 @@ func (c *cli) encode(f format, document any) error {
 	return err
 }
 
-// pageWidth is what every table fits into.
+// pageWidth is the number of columns to which tables and text are fitted.
 const pageWidth = 100
 
 // paint colours text on a terminal, unless NO_COLOR is set (no-color.org).
@@ -72,7 +72,7 @@ func (c *cli) paint(s console.Style, text string) string {
 func (c *cli) printf(format string, args ...any) { fmt.Fprintf(c.out, format, args...) }
 func (c *cli) println(args ...any)               { fmt.Fprintln(c.out, args...) }
 
-// show prints an answer in the format that was asked for, with asText for people. If the question failed, it returns err.
+// show returns err if it is set. Otherwise it prints answer as JSON or YAML, or by asText for the table format.
 func show[T any](c *cli, output format, answer T, err error, asText func(T)) error {
 	switch {
 	case err != nil:
@@ -84,7 +84,7 @@ func show[T any](c *cli, output format, answer T, err error, asText func(T)) err
 	return nil
 }
 
-// beside returns a cli for remarks beside a result. It prints to standard error when standard output is for JSON or YAML.
+// beside returns a copy of c for progress messages. It prints to standard error when standard output carries JSON or YAML.
 func (c *cli) beside(output format) *cli {
 	aside := *c
 	if output != asTable {
@@ -93,12 +93,13 @@ func (c *cli) beside(output format) *cli {
 	return &aside
 }
 
-// cell is a word of a table.
+// cell is one cell of a table, with its colour.
 type cell struct {
 	text  string
 	style console.Style
 }
 
+// plain returns a table cell without colour.
 func plain(text string) cell { return cell{text, console.Plain} }
 
 // table is rows of cells, aligned by columns.
@@ -109,6 +110,7 @@ type table struct {
 	whole int
 }
 
+// head adds a header row.
 func (t *table) head(words ...string) {
 	var row []cell
 	for _, word := range words {
@@ -117,6 +119,7 @@ func (t *table) head(words ...string) {
 	t.rows = append(t.rows, row)
 }
 
+// row adds a row, and removes control characters from its cells.
 func (t *table) row(cells ...cell) {
 	for i := range cells {
 		cells[i].text = printable.Line(cells[i].text)
@@ -141,6 +144,7 @@ func (c *cli) printTable(t table) {
 	}
 }
 
+// widths returns the column widths, with the widest columns narrowed until the table fits the page.
 func (t *table) widths() []int {
 	var widths []int
 	for _, row := range t.rows {
@@ -166,12 +170,12 @@ func (t *table) widths() []int {
 	}
 }
 
-// say writes a sentence, wrapped to the page, with later lines indented like the first's words.
+// say prints a sentence after the prefix indent, wrapped to the page width with a hanging indent.
 func (c *cli) say(indent, sentence string) {
 	c.wrap(indent, strings.Repeat(" ", len(indent)-len(strings.TrimLeft(indent, " "))+2), sentence)
 }
 
-// wrap writes a sentence after the start of a line. Further lines begin with hang.
+// wrap prints a sentence after the prefix line, wrapped to the page width. Further lines begin with hang.
 func (c *cli) wrap(line, hang, sentence string) {
 	for _, word := range strings.Fields(sentence) {
 		if utf8.RuneCountInString(line)+utf8.RuneCountInString(word) > pageWidth-1 && strings.TrimSpace(line) != "" {
@@ -183,9 +187,10 @@ func (c *cli) wrap(line, hang, sentence string) {
 	c.println(strings.TrimRight(line, " "))
 }
 
+// sayf formats a sentence, and prints it wrapped to the page width after the prefix indent.
 func (c *cli) sayf(indent, format string, args ...any) { c.say(indent, fmt.Sprintf(format, args...)) }
 
-// several is "1 error" or "2 errors".
+// several returns a count with its noun, such as "1 error" or "2 errors".
 func several(n int, what string) string {
 	if n == 1 {
 		return "1 " + what

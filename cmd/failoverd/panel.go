@@ -145,7 +145,7 @@ func (c *cli) panelHere(ctx context.Context, client *api.Client, addr string, as
 	return wait()
 }
 
-// caller returns whom the watchers will take this command for.
+// caller returns the identity under which the watchers will see this command.
 func (c *cli) caller() (control.Caller, error) {
 	with, err := c.findConnection()
 	if err != nil || !with.hasCertificate() {

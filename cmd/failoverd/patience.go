@@ -7,11 +7,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// The limits of waits that have no flag.
+// The timeouts that have no flag.
 const (
 	// frozenAfter is how long a watcher may give no sign of life before the next one is asked.
 	frozenAfter = 3 * time.Second
-	// leaderReturns is how long an order is followed while no leader answers.
+	// leaderReturns is how long a request is followed while no leader answers.
 	leaderReturns = 30 * time.Second
 	// refusalPasses is how long a refused request is repeated. Most reasons pass, such as an outdated status probe.
 	refusalPasses = 30 * time.Second
@@ -21,13 +21,13 @@ const (
 	inputSilence = time.Minute
 )
 
-// limit returns one of these limits, shortened if a test is in a hurry.
+// limit returns the timeout d, shortened in tests.
 func (s streams) limit(d time.Duration) time.Duration { return d / time.Duration(max(s.hurry, 1)) }
 
-// refusalTimeout returns refusalPasses, or what a test has set.
+// refusalTimeout returns how long a refused request is retried. Tests can override it.
 func (s streams) refusalTimeout() time.Duration { return cmp.Or(s.retryFor, refusalPasses) }
 
-// patience tells when nothing has happened for too long.
+// patience expires when there has been no progress for longer than its limit.
 type patience struct {
 	limit time.Duration
 	since time.Time
@@ -35,13 +35,13 @@ type patience struct {
 
 func newPatience(limit time.Duration) *patience { return &patience{limit, time.Now()} }
 
-// renew notes that something has happened.
+// renew restarts the timeout after progress.
 func (p *patience) renew() { p.since = time.Now() }
 
-// over reports whether the limit has passed since then.
+// over reports whether the limit has passed since the last reset.
 func (p *patience) over() bool { return time.Since(p.since) > p.limit }
 
-// standstill is the flag --wait of a command that follows work of any length.
+// standstill is the flag --wait of a long-running command: how long to follow work that makes no progress.
 type standstill struct {
 	cmd  *cobra.Command
 	wait time.Duration
@@ -60,7 +60,7 @@ func (s *standstill) check() error {
 	return nil
 }
 
-// limit returns the flag's value. Unless the flag was given, it outlasts the timeout of the work itself.
+// limit returns the value of --wait. Unless the flag was given, it is at least twice the timeout of the work itself.
 func (s *standstill) limit(timeout time.Duration) time.Duration {
 	if s.cmd.Flags().Changed("wait") {
 		return s.wait

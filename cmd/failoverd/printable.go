@@ -10,12 +10,12 @@ import (
 	"unicode/utf8"
 )
 
-// visible returns a user's text with an escape for each character that a terminal would obey or hide.
+// visible escapes the control and invisible characters in a user's text, for printing on a terminal.
 func visible(text string) string {
 	return escapeHidden(text, func(r rune) string { return strings.Trim(strconv.QuoteRuneToASCII(r), "'") })
 }
 
-// printableJSON does the same for one line of JSON, whose encoder escapes only the control characters of ASCII.
+// printableJSON escapes the invisible characters in one line of JSON, whose encoder escapes only the control characters of ASCII.
 func printableJSON(text string) string {
 	return escapeHidden(text, func(r rune) (escape string) {
 		for _, unit := range utf16.AppendRune(nil, r) {
@@ -27,7 +27,7 @@ func printableJSON(text string) string {
 
 var bareWord = regexp.MustCompile(`^[A-Za-z0-9._/:-]+$`)
 
-// commandWord returns a text as one word of a command line that can be shown on a terminal and copied from there.
+// commandWord quotes text as one shell word that is safe to print on a terminal and to copy from there.
 func commandWord(text string) string {
 	switch {
 	case bareWord.MatchString(text):
@@ -55,7 +55,7 @@ func escapeHidden(text string, escape func(rune) string) string {
 	return b.String()
 }
 
-// listWord is commandWord for a flag that takes a list with commas, which is read as CSV.
+// listWord quotes text as one shell word for a list flag, whose value is parsed as CSV.
 func listWord(text string) string {
 	if strings.ContainsAny(text, ",\"\r\n") {
 		text = `"` + strings.ReplaceAll(text, `"`, `""`) + `"`

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
-// progressLine is one line on a terminal that is written over and over; elsewhere it
-// says something now and then. It is safe for concurrent use.
+// progressLine is a status line that is rewritten in place on a terminal, and printed periodically elsewhere. It is safe for concurrent
+// use.
 type progressLine struct {
 	mu       sync.Mutex
 	out      io.Writer
@@ -23,7 +23,7 @@ type progressLine struct {
 	saidAt   time.Time
 }
 
-// sayEvery is how often a log, or a pipe, gets a line.
+// sayEvery is how often a progress line is printed when the output is not a terminal.
 const sayEvery = 30 * time.Second
 
 // newProgressLine writes to standard error, so that the output stays clean.
@@ -31,7 +31,7 @@ func (c *cli) newProgressLine() *progressLine {
 	return &progressLine{out: c.err, terminal: c.outTerminal && c.env("TERM") != "dumb"}
 }
 
-// show replaces what stands there.
+// show replaces the text of the progress line.
 func (p *progressLine) show(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -54,7 +54,7 @@ func (p *progressLine) show(text string) {
 	p.width, p.said = width, text
 }
 
-// end takes the line away.
+// end erases the progress line.
 func (p *progressLine) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -65,8 +65,7 @@ func (p *progressLine) end() {
 	p.width = 0
 }
 
-// progressText is how far something is: bytes of what is expected (0: not known),
-// the rate, and the time that is left at that rate.
+// progressText formats the bytes done, the expected total of (0 if unknown), the rate, and the time left at that rate.
 func progressText(bytes, of int64, spent time.Duration) string {
 	rate := int64(0)
 	if spent > 0 {

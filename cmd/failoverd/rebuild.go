@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// newest is what --snapshot calls the newest whole snapshot and the binary log after it.
+// newest is the value of --snapshot that selects the newest complete snapshot and the binary log after it.
 const newest = "newest"
 
 func (c *cli) rebuildCommand() *cobra.Command {
@@ -112,6 +112,7 @@ func (c *cli) rebuildFromBackup(ctx context.Context, product, name string, o ord
 	return c.restoreMember(ctx, product, *refused.Copy, o, r)
 }
 
+// donorOf returns the name of the server that a rebuild plan clones from.
 func donorOf(plan promote.Plan) string {
 	for _, step := range plan.Steps {
 		if step.Goal == promote.Cloned {
@@ -193,7 +194,7 @@ func (c *cli) reportRestored(ctx context.Context, client *api.Client, product st
 	return reply, err
 }
 
-// restoreInto is restore, with hints for a server of a chain. It returns the snapshot's name.
+// restoreInto restores a backup into a server of a chain, and returns the snapshot's name. Its errors have hints for that case.
 func (c *cli) restoreInto(ctx context.Context, product string, r restoreFlags) (id string, err error) {
 	done, err := c.restoreBackup(ctx, product, r)
 	said, ok := errors.AsType[*exitError](err)

@@ -10,10 +10,11 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// rebuildResumes is how long the rules may take to plan a rebuild again once nothing else is going on.
+// rebuildResumes is how long the leader may take to resume an interrupted rebuild once no other plan is open.
 const rebuildResumes = 15 * time.Second
 
-// nextRebuild waits for the plan that continues a rebuild which gave way to another repair. It returns 0 if none comes until end.
+// nextRebuild waits for the plan that resumes a rebuild which another repair interrupted. It returns the plan's ID, or 0 if none comes by
+// end.
 func (c *cli) nextRebuild(ctx context.Context, client *api.Client, gaveWay *journal.Entry, end time.Time) (next uint64) {
 	idle := newPatience(c.limit(rebuildResumes))
 	_ = c.repeat(ctx, time.Until(end), func(*progressLine) (again bool, _ error) { // after Ctrl-C there is no next plan
@@ -39,7 +40,7 @@ func (c *cli) nextRebuild(ctx context.Context, client *api.Client, gaveWay *jour
 	return next
 }
 
-// cloneGoesOn says that the server's clone has begun, and that no person is asked to request it again.
+// cloneGoesOn reports whether the server's clone has begun and will be resumed without an operator's request.
 func cloneGoesOn(p api.Product, name string) bool {
 	if p.Mode != topology.Auto || p.Pause != nil || p.Summary == nil {
 		return false

@@ -46,8 +46,8 @@ func (c *cli) withRepository(from *repositoryFlags, run func(context.Context, *s
 	}
 }
 
-// openRepository returns the repository of a product, and the configuration if there is one. Damage that a command can do
-// without is told on standard error, and so is a slow store that it leaves out.
+// openRepository opens a product's backups, and also returns the dump configuration if there is one. It warns on standard error of damage
+// that is not fatal, and of slow stores, which it skips.
 func (c *cli) openRepository(ctx context.Context, d repositoryFlags, product string) (*snapshot.Repository, *config.Dump, error) {
 	repository, cfg, err := c.repositoryOf(ctx, d, product)
 	if err == nil {
@@ -62,6 +62,7 @@ func (c *cli) openRepository(ctx context.Context, d repositoryFlags, product str
 	return repository, cfg, err
 }
 
+// repositoryOf opens a product's backups in the stores of --store or of the configuration, slow stores included.
 func (c *cli) repositoryOf(ctx context.Context, d repositoryFlags, product string) (*snapshot.Repository, *config.Dump, error) {
 	if len(d.stores) > 0 {
 		if d.config != "" {

@@ -94,7 +94,7 @@ func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags)
 	return done, err
 }
 
-// chooseAndRestore is restoreBackup without the watch over the server.
+// chooseAndRestore chooses a backup, restores it and prints the result. Unlike restoreBackup, it does not detect a frozen server.
 func (c *cli) chooseAndRestore(ctx context.Context, product string, r restoreFlags) (done restoreOutput, err error) {
 	began := time.Now()
 	repository, cfg, err := c.openRepository(ctx, r.from, product)

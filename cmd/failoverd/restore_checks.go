@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// startOver says how to remove an unfinished restore.
+// startOver returns the instruction for removing an unfinished restore.
 func (r restoreFlags) startOver() string {
 	if r.dir != "" {
 		return "remove the directory " + r.dir
@@ -40,7 +40,7 @@ func unfitSnapshot(err error, product string, m snapshot.Manifest, r restoreFlag
 	return e
 }
 
-// failedCheck explains a restore or an export that has ended at one of its checks. It returns nil for other errors.
+// failedCheck adds a hint to the error of a restore or export that failed an integrity check. It returns nil for other errors.
 func failedCheck(err error, product string, choice restore.Choice, r restoreFlags) error {
 	from := func(id string) string {
 		if choice.Reaches().Empty() {

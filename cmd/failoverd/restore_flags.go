@@ -46,7 +46,7 @@ func (r *restoreFlags) accountFlags(cmd *cobra.Command) {
 	f.IntVar(&r.workers, "workers", 4, "sessions that load rows in parallel; --new takes one for each processor if there are more")
 }
 
-// parse reads what was typed.
+// parse validates the flags and parses their values.
 func (r *restoreFlags) parse() (err error) {
 	if r.into != "" {
 		if _, _, err := net.SplitHostPort(r.into); err != nil {
@@ -86,7 +86,7 @@ func (r restoreFlags) wanted() restore.Wanted {
 		SnapshotOnly: (!r.part.Empty() || r.id != "") && r.toTime == "" && r.toGTID == "" && r.before == "", CatchesUp: r.member}
 }
 
-// intoConfig is the server of --into, and the account for it.
+// intoConfig returns the connection settings for the MySQL server of --into.
 func (c *cli) intoConfig(r restoreFlags) (mysql.Config, error) {
 	cfg := mysql.Config{Addr: r.into, Account: mysql.Account{User: r.user, Password: c.env("FAILOVERD_RESTORE_PASSWORD")}}
 	if r.password != "" {

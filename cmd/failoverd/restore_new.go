@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// makesWholeServer says whether the flags ask for all of a new server. Only that can come from a physical base.
+// makesWholeServer reports whether the flags ask for a complete new server. Only such a restore can use a physical base backup.
 func (r restoreFlags) makesWholeServer() bool {
 	return r.dir != "" && r.part.Empty() && r.without == restore.Without{}
 }
@@ -39,7 +39,7 @@ func planRestore(ctx context.Context, repository *snapshot.Repository, wanted re
 	return restore.Plan{Choice: choice}, err
 }
 
-// runPlan restores the plan's choice, or the logical snapshot if a physical base is unusable. plan and done then name that one.
+// runPlan runs a restore. If the physical base is unusable, it falls back to a logical snapshot, and updates plan and done.
 func (c *cli) runPlan(ctx context.Context, plan *restore.Plan, r restoreFlags, done *restoreOutput) (err error) {
 	for {
 		done.Snapshot, done.Store, done.Point = plan.Manifest.ID, plan.From.Name, plan.Manifest.Point
@@ -72,7 +72,7 @@ func kindText(m snapshot.Manifest) string {
 	return "logical snapshot"
 }
 
-// holdsText says how many rows a snapshot holds, or how many files a physical base.
+// holdsText returns the row count of a snapshot, or the file count of a physical base, as text.
 func holdsText(m snapshot.Manifest) string {
 	if m.Physical {
 		return several(m.Totals.Tables, "file")
@@ -80,7 +80,7 @@ func holdsText(m snapshot.Manifest) string {
 	return groupText(m.Totals.Rows) + " rows"
 }
 
-// newServerOptions sizes the workers of --new by the machine unless --workers did, and shows each phase with the time left.
+// newServerOptions returns the restore options for --new: workers by CPU count unless --workers is given, and progress by phase.
 func newServerOptions(choice restore.Choice, r restoreFlags, o restore.Options, line *progressLine) (_ restore.Options, stop func()) {
 	processors := dump.ThisMachine(r.mysqld).Processors
 	if !r.workersGiven {
@@ -103,7 +103,7 @@ func newServerOptions(choice restore.Choice, r restoreFlags, o restore.Options, 
 	return o, stop
 }
 
-// showNow is show, but a log or a pipe gets the line at once.
+// showNow is like show, but prints the line at once even if the output is not a terminal.
 func (p *progressLine) showNow(text string) {
 	p.mu.Lock()
 	p.saidAt = time.Now().Add(-sayEvery)

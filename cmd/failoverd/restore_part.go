@@ -29,7 +29,7 @@ the program mysqld on this machine, and disk in --temp-dir: for the part, the ta
 its foreign keys lead to, and twice the binary log. If the log changes a definition of these
 tables, it needs disk for the whole database. After an interruption the part starts over.`
 
-// partFlags holds the flags that choose a part of a backup.
+// partFlags holds the flags that restore single tables or databases.
 type partFlags struct {
 	tables      []string
 	as, tempDir string
@@ -49,7 +49,7 @@ func (p *partFlags) flags(cmd *cobra.Command) {
 // maxName is the length of MySQL's longest table or database name, in characters.
 const maxName = 64
 
-// parse reads what was typed.
+// parse validates the flags and parses their values.
 func (p *partFlags) parse() (err error) {
 	if p.Tables, err = parseTables(p.tables); err != nil {
 		return err
@@ -82,7 +82,7 @@ func (p *partFlags) parse() (err error) {
 	return nil
 }
 
-// restorePart restores the part into the server of --into or --new.
+// restorePart restores the chosen tables or databases into the server of --into or --new.
 func (c *cli) restorePart(ctx context.Context, choice restore.Choice, r restoreFlags, o restore.Options, warn func(snapshot.Note)) (
 	restore.Result, error) {
 	if r.output != asTable { // the document comes only at the end

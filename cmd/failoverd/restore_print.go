@@ -23,7 +23,7 @@ type restoreOutput struct {
 	Server string `json:"server"` // host:port, or the directory
 }
 
-// sayPlan says what will be done, before it is. until is the time of --to-time, zero without it.
+// sayPlan prints which snapshot and binary log a restore will use. until is the time of --to-time, zero without it.
 func (c *cli) sayPlan(choice restore.Choice, until time.Time) {
 	if !until.IsZero() {
 		c.println("--to-time is " + c.when(until))

@@ -83,7 +83,7 @@ Exit codes: 0 done, 1 stopped or cancelled, 3 refused, 4 still running.`,
 	return c.remote(cmd)
 }
 
-// beginRolling shows the order, asks, and begins or resumes the rolling restart. One that runs is joined without a question.
+// beginRolling shows the servers' order, asks, and starts or resumes a rolling restart. It joins a running one without asking.
 func (c *cli) beginRolling(ctx context.Context, client *api.Client, product string, o order, ask api.RollingRequest) (api.Rolling, error) {
 	ask.DryRun = true
 	dry, err := client.RollingRestart(ctx, product, ask)
@@ -139,7 +139,7 @@ func (c *cli) printRolling(product string, r api.RollingReply) {
 	}
 }
 
-// followRolling says what happens until the rolling restart no longer runs. The error says how it ended.
+// followRolling prints the progress of a rolling restart until it ends or stops. The error tells the outcome.
 func (c *cli) followRolling(ctx context.Context, client *api.Client, product string, r api.Rolling, limit time.Duration,
 	output format) error {
 	w := &leaderWait{work: "the rolling restart", every: pollEvery, limit: limit, sinceProgress: true,
@@ -189,7 +189,7 @@ func (c *cli) followRolling(ctx context.Context, client *api.Client, product str
 	return nil
 }
 
-// rollingNews has a line for each thing that has happened between two states of one rolling restart.
+// rollingNews returns a line for each event between two states of one rolling restart.
 func rollingNews(was, now promote.Rolling) (lines []string) {
 	before := map[string]promote.RestartStage{}
 	for _, s := range was.Servers {

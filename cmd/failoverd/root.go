@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-// cli is what all commands share.
+// cli holds the state that all commands share.
 type cli struct {
 	streams
 	connection  connection
@@ -62,7 +62,7 @@ Durations are written as 90s, 15m, 2h, 30d or 1d12h.
 	return root
 }
 
-// remote adds the flags of a command that asks the watchers.
+// remote adds --endpoints, --ca, --cert and --key to a command that calls the watchers, and returns cmd.
 func (c *cli) remote(cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
 	f.StringSliceVar(&c.connection.endpoints, "endpoints", nil, "watchers to ask, `host:port,...` (FAILOVERD_ENDPOINTS)")
@@ -85,7 +85,7 @@ func (c *cli) withClient(run func(context.Context, *api.Client, []string) error)
 	}
 }
 
-// client returns the watchers' client that flags, environment and client file ask for.
+// client returns an API client for the watchers, configured from flags, environment and client file.
 func (c *cli) client() (*api.Client, error) {
 	with, err := c.findConnection()
 	if err != nil {
@@ -123,7 +123,7 @@ func (c *cli) actor() string {
 	return user + "@" + host
 }
 
-// products completes the names of products.
+// products is the shell completion for product names.
 func (c *cli) products(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	client, err := c.client()
 	if err != nil || len(args) > 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// schedule turns the request into one for a later time, unless text is empty.
+// schedule sets the request's time from text, the value of --at. It does nothing if text is empty.
 func (c *cli) schedule(ask *api.SwitchoverRequest, text string, webs share) error {
 	if text == "" {
 		return nil

@@ -83,7 +83,7 @@ func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product st
 	})
 }
 
-// snapshotStalled says why a requested snapshot cannot be followed, or returns nil. err is that of the request for the status.
+// snapshotStalled returns why a requested snapshot makes no progress, or nil. err is the error of the status request.
 func snapshotStalled(product string, copies *api.Copies, err error) *exitError {
 	service := "\"systemctl status failoverd-dump\" on the dump machine says why"
 	switch {
@@ -118,13 +118,13 @@ func (c *cli) snapshotDone(copies api.Copies, output format) error {
 	return nil
 }
 
-// printTaken says what a snapshot that was just taken is.
+// printTaken prints the size and timing of a snapshot that was just taken.
 func (c *cli) printTaken(n wire.Copy) {
 	c.printf("%s: %s rows, %s, %s stored, in %s; the applier was stopped for %s\n", c.paint(console.Good, n.ID), groupText(n.Rows),
 		console.Size(n.Bytes), console.Size(n.StoredBytes), console.Took(n.TookMs), console.Took(n.StallMs))
 }
 
-// groupText is a number with its thousands apart.
+// groupText formats a number with commas between the thousands.
 func groupText(n int64) string {
 	text := fmt.Sprint(n)
 	for i := len(text) - 3; i > 0; i -= 3 {

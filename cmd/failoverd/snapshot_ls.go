@@ -80,7 +80,7 @@ restore can reach.`,
 	return cmd
 }
 
-// listed is a snapshot as ls shows it to programs.
+// listed is one snapshot in the JSON or YAML output of "backup ls".
 type listed struct {
 	wire.Copy
 	GTIDs     string   `json:"gtids"`
@@ -195,14 +195,14 @@ func findToShow(ctx context.Context, repository *snapshot.Repository, held []sna
 	return place, m, err
 }
 
-// shownSnapshot is a snapshot as show shows it to programs. The other members are as in listed.
+// shownSnapshot is what "backup show" prints with -o json or -o yaml. Its other fields are as in snapshotListEntry.
 type shownSnapshot struct {
 	snapshot.Manifest
 	Encrypted       bool      `json:"encrypted"`
 	RestorableUntil time.Time `json:"restorableUntil,omitzero"`
 }
 
-// notFound adds to an error how to see what there is.
+// notFound turns snapshot.ErrNoSnapshot into a usage error that suggests "backup ls". Other errors pass unchanged.
 func (c *cli) notFound(err error, product string) error {
 	if errors.Is(err, snapshot.ErrNoSnapshot) {
 		return &exitError{code: exitUsage, message: err.Error(), cause: err, hint: fmt.Sprintf("\"failoverd backup ls %s\" lists them", product)}

@@ -54,7 +54,7 @@ Exits with 1 when something is not as it was written, and says what and where.`,
 	return cmd
 }
 
-// verified is what was found in one store.
+// verified is the result of "backup verify" for one snapshot in one store.
 type verified struct {
 	Store   string   `json:"store"`
 	ID      string   `json:"id"`
@@ -67,12 +67,13 @@ type verified struct {
 	Log *verifiedLog `json:"log,omitempty"`
 }
 
-// verifiedLog is what was found of the binary log in one store.
+// verifiedLog is the result of "backup verify" for the binary log in one store.
 type verifiedLog struct {
 	Segments int      `json:"segments"`
 	Damages  []string `json:"damages"`
 }
 
+// verify verifies snapshot m in every store and prints the results. withLog adds the binary log and the newest physical base.
 func (c *cli) verify(ctx context.Context, repository *snapshot.Repository, m snapshot.Manifest, deep, withLog bool, output format) error {
 	found, damaged := []verified{}, false
 	var failures error
@@ -106,7 +107,7 @@ func (c *cli) verify(ctx context.Context, repository *snapshot.Repository, m sna
 	return failures
 }
 
-// verifySnapshot reads a snapshot from one store alone. has is false where it is not there.
+// verifySnapshot verifies a snapshot in one store. has is false if the store lacks it.
 func verifySnapshot(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore, id string,
 	deep bool) (v verified, has bool, err error) {
 	report, err := backup.VerifySnapshot(ctx, repository, p, id, deep)

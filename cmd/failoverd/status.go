@@ -57,7 +57,7 @@ have each of the words in their name, verdict, servers, hosts or zones.`,
 	return c.remote(cmd)
 }
 
-// watchStatus goes on when the watchers are away for a while: that is when the status matters most.
+// watchStatus prints the status every second. It keeps going while no watcher answers, because the status matters most then.
 func (c *cli) watchStatus(ctx context.Context, client *api.Client, wanted api.Filter, local bool, output format) error {
 	client.RetryFor = 0
 	for {
@@ -141,7 +141,7 @@ func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter,
 	return nil
 }
 
-// sayPromises says what "protected" means for each product, in one line for all that are alike.
+// sayPromises prints where the acknowledged writes of protected products are stored, one line for each kind of guarantee.
 func (c *cli) sayPromises(products []api.Product) {
 	for _, promise := range []topology.Promise{topology.InMemory, topology.OnDisk} {
 		var names []string
@@ -172,7 +172,7 @@ func productStatus(ctx context.Context, client *api.Client, product string) (api
 	return status.Products[0], nil
 }
 
-// choose keeps the products that were asked for.
+// choose removes all products but those in only from the status, and fails if one is unknown. An empty list keeps all.
 func choose(status *api.Status, only []string) error {
 	for _, name := range only {
 		if !slices.ContainsFunc(status.Products, func(p api.Product) bool { return p.Name == name }) {
@@ -228,7 +228,7 @@ func (c *cli) printHead(s api.Status) {
 	c.sayExpiring(s.Expiring)
 }
 
-// sayFurther names a further store of the config when something is wrong with it.
+// sayFurther prints a line if a secondary store of the published config is behind or failing.
 func (c *cli) sayFurther(store api.ConfigStore, newest uint64) {
 	var wrong []string
 	if store.Version < newest {
@@ -246,7 +246,7 @@ func (c *cli) sayFurther(store api.ConfigStore, newest uint64) {
 	}
 }
 
-// sayExpiring names the certificates that end soon, with the command that renews each.
+// sayExpiring prints the certificates that expire soon, with the command that renews each.
 func (c *cli) sayExpiring(certificates []api.Certificate) {
 	for _, one := range certificates {
 		who, renew := one.Role+" "+one.Name, fmt.Sprintf("\"failoverd tls renew %s\" renews it, where ca.key is", one.Name)
@@ -294,7 +294,7 @@ func productRow(p api.Product) []cell {
 		{console.Verdict(p.Verdict), levelStyles[p.Level()]}}
 }
 
-// sayProduct adds what one should know of a product that is not simply well.
+// sayProduct prints the status lines about a product's problems, pauses and running work.
 func (c *cli) sayProduct(p api.Product) {
 	say := func(text string) { c.say(p.Name+": ", text) }
 	if p.Verdict.Action != topology.None {
@@ -354,7 +354,7 @@ func (c *cli) sayProduct(p api.Product) {
 	c.printBackupProblems(p)
 }
 
-// sayFitness names what protection lacks, the requirements that servers fail, and the warnings.
+// sayFitness calls say with why a product is not protected, with each requirement that its servers fail, and with each warning.
 func sayFitness(p api.Product, say func(string)) {
 	said := map[string]bool{p.Verdict.Why: true}
 	for _, v := range p.Also {
@@ -388,7 +388,7 @@ func standingText(product string, s topology.Server) string {
 	return ""
 }
 
-// rebuildText says how a person brings a quarantined server back, where that is left to one.
+// rebuildText tells the operator how to bring back a quarantined server that the policy does not rebuild automatically.
 func rebuildText(p api.Product, s topology.Server) string {
 	rebuilt := p.Open != nil && p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == s.Name
 	switch {
@@ -414,7 +414,7 @@ func acksText(durability topology.Durability, acks int, ackers []string) string 
 	return "each commit is acknowledged by " + who
 }
 
-// usualAcks says that the candidate alone acknowledges, as everywhere.
+// usualAcks reports whether the candidate is the only semi-sync replica, which is the default.
 func usualAcks(p api.Product) bool {
 	return p.Acks == 1 && len(p.Ackers) == 1 && p.IsCandidate(p.Ackers[0])
 }

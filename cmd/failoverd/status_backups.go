@@ -40,7 +40,7 @@ func recoveryCell(p api.Product) cell {
 	}
 }
 
-// stale says that the newest backup is older than it should ever be.
+// stale reports whether the newest backup is older than two snapshot intervals and a minute.
 func stale(c *api.Copies) bool { return c.Newest != nil && c.Newest.AgeMs > 2*c.EveryMs+60_000 }
 
 // anyBackups says whether any product has a dump service.
@@ -48,7 +48,7 @@ func anyBackups(products []api.Product) bool {
 	return slices.ContainsFunc(products, func(p api.Product) bool { return p.Copies != nil })
 }
 
-// sayRestorable says whether the backups are encrypted and what a restore can reach. Of many products it names those that are not
+// sayRestorable prints whether the backups are encrypted and which times a restore can reach. With many products it only names those not
 // known to be encrypted.
 func (c *cli) sayRestorable(products []api.Product) {
 	const most = 3
@@ -123,5 +123,5 @@ func (c *cli) printBackupProblems(p api.Product) {
 	}
 }
 
-// longStallMs is more than a snapshot holds up the applier before it gives way.
+// longStallMs is the applier stall above which the status warns. A snapshot normally releases the applier sooner.
 const longStallMs = 6000

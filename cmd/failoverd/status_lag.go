@@ -20,7 +20,7 @@ func longestLag(p api.Product) string {
 	return p.LagText(slices.MaxFunc(replicas, func(a, b api.Server) int { return cmp.Compare(lagMs(a), lagMs(b)) }))
 }
 
-// sayLags gives each replica's lag, for the products in which one is behind or delayed.
+// sayLags prints each replica's lag, for the products in which one is behind or delayed.
 func (c *cli) sayLags(products []api.Product) {
 	const behindMs = 2000
 	for _, p := range products {
@@ -43,7 +43,7 @@ func answeringReplicas(p api.Product) []api.Server {
 	return slices.DeleteFunc(slices.Clone(p.Servers), func(s api.Server) bool { return s.Seat == topology.Master || !s.Up })
 }
 
-// lagMs orders replicas by their lag. An unknown one is the longest.
+// lagMs returns a replica's lag as a sort key. An unknown lag sorts as the longest.
 func lagMs(s api.Server) int64 {
 	switch {
 	case s.Behind != nil:

@@ -7,17 +7,18 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// askLevel labels the level below the four answers.
+// askLevel is the label of the health level in the summary of "status".
 const askLevel = "State"
 
 var levelStyles = map[summary.Level]console.Style{summary.NeedsYou: console.Bad, summary.InProgress: console.Warn,
 	summary.AtRisk: console.Warn, summary.Unknown: console.Warn, summary.Healthy: console.Good}
 
+// levelLine returns the summary line with a product's health level, such as "State: Healthy."
 func levelLine(level summary.Level) summary.Line {
 	return summary.Line{Question: askLevel, Answer: level.Word() + "."}
 }
 
-// fleetLevels has a line for each level that some product has, the worst first.
+// fleetLevels returns one summary line for each health level that some product has, the worst first.
 func fleetLevels(products []api.Product) (lines []summary.Line) {
 	names := map[summary.Level][]string{}
 	for _, p := range products {
@@ -37,8 +38,8 @@ func fleetLevels(products []api.Product) (lines []summary.Line) {
 	return lines
 }
 
-// sayReadiness says what the loss of one more host would do, in one line for all products that are alike. Of a fleet it leaves out
-// the ackers whose loss is survived.
+// sayReadiness prints what the loss of one more host would do, one line for all products with the same answer. With many products it
+// omits the ackers whose loss is not known to stop writes.
 func (c *cli) sayReadiness(products []api.Product) {
 	var texts []string
 	names := map[string][]string{}

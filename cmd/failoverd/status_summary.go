@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
-// printSummaries prints the four answers and the level. A watcher of an earlier release has none, and nothing is printed then.
+// printSummaries prints the summary (events, writes, losses, task) and the health level, unless the watcher is too old to send them.
 func (c *cli) printSummaries(products []api.Product) {
 	var all []summary.Named
 	for _, p := range products {
@@ -27,7 +27,7 @@ func (c *cli) printSummaries(products []api.Product) {
 	}
 }
 
-// unbroken matches what stays on one line: a command in quotes, which somebody may copy, or a word.
+// unbroken matches a word or a quoted command. A line is never wrapped inside one, so that commands can be copied.
 var unbroken = regexp.MustCompile(`"[^"]{1,80}"\S*|\S+`)
 
 // printAnswers prints questions and answers in two columns, and an empty line.
@@ -52,5 +52,5 @@ func (c *cli) printAnswers(lines []summary.Line) {
 	c.println()
 }
 
-// fewProducts is up to how many products a line of the status names.
+// fewProducts is the most products that one line of the status names.
 const fewProducts = 3

@@ -60,7 +60,7 @@ func (c *cli) storePolicyCommand() *cobra.Command {
 	return cmd
 }
 
-// examined is a store with what was found there, as -o json prints it.
+// examined is the result of "store check" for one store, as -o json prints it.
 type examined struct {
 	Name string `json:"name,omitempty"`
 	URL  string `json:"url"`
@@ -143,7 +143,7 @@ The role is that of the configuration; with a URL, name it with --role.`,
 	return cmd
 }
 
-// examineStores examines all at once.
+// examineStores tests the features and permissions of all stores in parallel.
 func examineStores(ctx context.Context, stores []config.DumpStore) ([]examined, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -172,7 +172,7 @@ func examineStores(ctx context.Context, stores []config.DumpStore) ([]examined, 
 	return out, nil
 }
 
-// printExamined shows each store, with the role that counts in colour.
+// printExamined prints the result of "store check" for each store, and highlights role if it lacks a permission.
 func (c *cli) printExamined(all []examined, role string) {
 	styles := map[s3.Answer]console.Style{s3.Yes: console.Good, s3.No: console.Warn}
 	for i, e := range all {
@@ -219,7 +219,7 @@ func (c *cli) printExamined(all []examined, role string) {
 	}
 }
 
-// storesIn are the stores that a configuration names, and the role of the service that it is for.
+// storesIn returns the stores that a configuration file names, and the role of the service that reads the file.
 func storesIn(path string) (role string, stores []config.DumpStore, err error) {
 	file, err := yamlfile.Read(path)
 	if err != nil {
@@ -249,7 +249,7 @@ func storesIn(path string) (role string, stores []config.DumpStore, err error) {
 	return "follower", plainStores(cfg.Stores), nil
 }
 
-// plainStores are stores without an object lock.
+// plainStores converts stores to config.DumpStore values without an object lock.
 func plainStores(stores []config.Store) []config.DumpStore {
 	var out []config.DumpStore
 	for _, s := range stores {

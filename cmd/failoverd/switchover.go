@@ -24,8 +24,8 @@ type order struct {
 	then func(context.Context, promote.Plan) error
 }
 
-// seen is the chain as the dry run showed it: its epoch, and the number of its open plan. The request carries both, so
-// that two operators cannot do the same thing twice.
+// seen is the chain's epoch and open plan as the dry run showed them. The real request carries both, so that two operators cannot do
+// the same thing twice.
 type seen struct{ epoch, plan uint64 }
 
 func (o *order) flags(cmd *cobra.Command) {
@@ -125,7 +125,7 @@ is the step before a switchover to that server.`,
 	return c.remote(cmd)
 }
 
-// order shows what would be done, asks, has it done and follows it to its end.
+// order shows a dry run of a plan, asks for confirmation, submits the request and follows the plan to its end.
 func (c *cli) order(ctx context.Context, o order, ask func(context.Context, *api.Client, bool, seen) (api.PlanReply, error)) error {
 	if err := c.mayAsk(o.yes || o.dryRun, yesOrDryRun); err != nil {
 		return err
@@ -188,7 +188,7 @@ func (c *cli) order(ctx context.Context, o order, ask func(context.Context, *api
 	return o.then(ctx, accepted.Plan)
 }
 
-// printReply shows a plan, what else one should know, and what it may cost.
+// printReply prints a plan, its notes, and what it may lose.
 func (c *cli) printReply(reply api.PlanReply) {
 	c.printPlan(reply.Plan)
 	if reply.Scheduled != nil {
@@ -286,7 +286,7 @@ func (c *cli) follow(ctx context.Context, client *api.Client, id uint64, limit t
 	})
 }
 
-// progress is what was printed already.
+// progress records how much of a plan's progress has been printed.
 type progress struct {
 	notes   int
 	waiting string
@@ -310,6 +310,7 @@ func (c *cli) printProgress(seen *progress, state api.PlanState) {
 	}
 }
 
+// finished prints the outcome of a finished plan, and returns an error with an exit code unless it succeeded.
 func (c *cli) finished(state api.PlanState, output format) error {
 	e := state.Outcome
 	if output != asTable {

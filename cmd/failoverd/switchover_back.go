@@ -84,7 +84,7 @@ func (c *cli) switchoverAndBack(cmd *cobra.Command, product string, o order) err
 	return nil
 }
 
-// outageCell shows a result of promote.Outage.
+// outageCell formats a write outage as a table cell. Zero means unknown.
 func outageCell(outage time.Duration) cell {
 	if outage == 0 {
 		return plain("unknown")
@@ -111,7 +111,8 @@ func (r *roundTrip) switchTo(ctx context.Context, to string, epoch uint64) (time
 	return promote.Outage(promote.Switchover, state.Outcome.Phases, state.Outcome.Seen), nil
 }
 
-// back makes the old master the master again. It asks again after a refusal: a busy server that was healthy may just have missed a probe.
+// back makes the old master the master again. It asks again after a refusal: a busy server that was healthy may just have missed a
+// probe.
 func (r *roundTrip) back(ctx context.Context, to string) (outage time.Duration, err error) {
 	err = r.repeat(ctx, r.wait, func(*progressLine) (bool, error) {
 		outage, err = r.tryBack(ctx, to)
@@ -135,7 +136,7 @@ func (r *roundTrip) tryBack(ctx context.Context, to string) (time.Duration, erro
 	return r.switchTo(ctx, to, p.Epoch)
 }
 
-// awaitHealthy waits until nothing is against a switchover.
+// awaitHealthy waits until nothing blocks a switchover.
 func (r *roundTrip) awaitHealthy(ctx context.Context) (p api.Product, err error) {
 	err = r.repeat(ctx, r.wait, func(*progressLine) (bool, error) {
 		if p, err = productStatus(ctx, r.client, r.product); err != nil {
@@ -166,7 +167,7 @@ func (r *roundTrip) makeCandidate(ctx context.Context, name string) error {
 	return r.follow(ctx, r.client, accepted.Plan.ID, r.wait, asTable)
 }
 
-// stuck returns the error for a failed way back, with the command that switches back.
+// stuck returns the error for a failed switch back. Its hint has the command that switches back.
 func (r *roundTrip) stuck(ctx context.Context, from, to string, err error) error {
 	why := explainError(ctx, err)
 	command := fmt.Sprintf("failoverd switchover %s --to %s", r.product, from)

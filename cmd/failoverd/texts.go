@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
-// filtered returns streams that pass no control character on, but for the colours of paint on a terminal.
+// filtered returns streams that filter out control characters, except for colour codes on a terminal.
 func (s streams) filtered() streams {
 	var colours []string
 	if s.outTerminal {

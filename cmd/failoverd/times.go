@@ -10,10 +10,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// at writes a time; all of failoverd's are UTC.
+// at formats a time in UTC, as all of failoverd's output does.
 func at(t time.Time) string { return topology.Clock(t) }
 
-// when writes a time also as local clocks show it, and how long it is until then.
+// when formats a time in UTC, adds the local time if it differs, and for a future time how long it is until then.
 func (c *cli) when(t time.Time) string {
 	text, here := at(t), t.In(c.now().Location())
 	if _, offset := here.Zone(); offset != 0 {
@@ -25,7 +25,7 @@ func (c *cli) when(t time.Time) string {
 	return text
 }
 
-// zoned reads a date and time that says its zone: RFC 3339, or as failoverd prints it or has printed it.
+// zoned parses a date and time that includes its zone: RFC 3339, or a form that failoverd prints or once printed.
 func zoned(text string) (time.Time, bool) {
 	if inUTC, says := strings.CutSuffix(text, " UTC"); says {
 		text = inUTC + "Z"
@@ -38,10 +38,10 @@ func zoned(text string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// momentHelp says what moment reads, for the help of a flag.
+// momentHelp lists the formats of parsePastTime, for the help of a flag.
 const momentHelp = `"2026-11-28 19:04:59 UTC", RFC 3339, or 19:04 for today in UTC`
 
-// moment reads the time of a flag that looks back. A time of day is today's, in UTC.
+// moment parses a flag's time in the past. A time of day without a date means today, in UTC.
 func moment(text string, now time.Time) (time.Time, error) {
 	if t, ok := zoned(text); ok {
 		return t, nil
@@ -62,10 +62,10 @@ var layouts = []struct {
 }{{"2006-01-02 15:04", true}, {"2006-01-02 15:04:05", true}, {"2006-01-02T15:04", true}, {"2006-01-02T15:04:05", true},
 	{"15:04", false}, {"15:04:05", false}}
 
-// laterHelp says what later reads, for the help of a flag.
+// laterHelp lists the formats of parseFutureTime, for the help of a flag.
 const laterHelp = `02:30 or "2026-11-23 02:30" in this machine's zone, "2026-11-23 02:30 UTC", RFC 3339, or 2h from now`
 
-// later reads a time to come: one that says its zone, a length of time from now, or local time.
+// later parses a flag's time in the future: a time with a zone, a duration from now, or a local time.
 func later(text string, now time.Time) (time.Time, error) {
 	if length, err := duration.Parse(text); err == nil && length > 0 {
 		return now.Add(length), nil

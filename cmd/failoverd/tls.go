@@ -165,7 +165,7 @@ func isNotPlain(text string) bool { return !plainWord.MatchString(text) }
 
 var plainWord = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
-// quoted returns a text as one word of a command line.
+// quoted puts text in single quotes for a shell, unless it is a plain word.
 func quoted(text string) string {
 	if isNotPlain(text) {
 		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
@@ -181,7 +181,7 @@ func roleOf(cert pki.Certificate) string {
 	return cmp.Or(cert.Role, "authority")
 }
 
-// existing adds what to do about a file that is there already.
+// existing turns a "file exists" error into a refusal with hint. Other errors pass unchanged.
 func existing(err error, hint string) error {
 	if errors.Is(err, fs.ErrExist) {
 		return &exitError{code: exitRefused, message: err.Error(), hint: hint, cause: err}

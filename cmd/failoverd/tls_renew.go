@@ -62,13 +62,13 @@ renewing itself.`,
 	return cmd
 }
 
-// renewsItself reports whether an issuer has signed the certificate.
+// renewsItself reports whether the watchers' intermediate CA signed the certificate, so that it is renewed automatically.
 func renewsItself(pair pki.Pair) bool {
 	cert, err := pki.Inspect(pair.Cert)
 	return err == nil && cert.Issued
 }
 
-// renewable are the certificates that are named, or all in the directory that carry a role.
+// renewable returns the named certificates in dir or, without names, all there that carry a role.
 func renewable(dir string, names []string) ([]pki.Pair, error) {
 	var pairs []pki.Pair
 	for _, name := range names {

@@ -52,7 +52,7 @@ certificate that this owner has now; one that you make later, with a new key, wo
 	return c.remote(cmd)
 }
 
-// nameRevoked completes the request from the file, or checks that the flags name an owner.
+// nameRevoked fills the request's owner and key from a certificate file, or checks that the flags name an owner.
 func nameRevoked(ask *api.RevokeRequest, files []string) error {
 	switch {
 	case len(files) == 0 && (ask.Role == "" || ask.Name == ""):

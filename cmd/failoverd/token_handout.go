@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// handout says, in one line for each role, what the host that uses a token gets.
+// handout returns, for each role of a token, the data and secrets that the enrolling host receives.
 func handout(roles []journal.HostRole, product string) (lines []string) {
 	gets := map[journal.HostRole]string{
 		journal.WatcherHost:  "the MySQL passwords of all products, the store's keys and the signing keys",
@@ -30,7 +30,7 @@ func handout(roles []journal.HostRole, product string) (lines []string) {
 	return lines
 }
 
-// productsTimeout limits the wait for a warning that the command can do without.
+// productsTimeout limits the wait for the list of products, which only serves a warning about misspelt names.
 const productsTimeout = 3 * time.Second
 
 // warnOfUnknownProducts names the products that the watchers do not know. They may be misspelt, or about to be created.

@@ -59,6 +59,7 @@ type branches struct {
 	printed map[string]bool
 }
 
+// grow adds all servers to the tree, starting from the master and other servers without a source.
 func (b *branches) grow() {
 	for _, s := range b.product.Servers {
 		if s.Seat == topology.Master || b.source(s) == "" {
@@ -83,6 +84,7 @@ func (b *branches) source(s api.Server) string {
 	return ""
 }
 
+// add adds a row for s and then for its replicas. mark is the prefix of its row, and below that of the rows under it.
 func (b *branches) add(s api.Server, mark, below string) {
 	if b.printed[s.Name] {
 		return
@@ -122,7 +124,7 @@ func serverCells(p api.Product, s api.Server, source string) []cell {
 	return []cell{plain(string(s.Seat)), plain(s.Addr()), plain(zone), up, plain(lag), {remarks, style}}
 }
 
-// serverRemarks are the few words that matter about a server.
+// serverRemarks returns the last column of "failoverd topology" for a server, such as "writable" or "acks", and its colour.
 func serverRemarks(s api.Server, source string) (string, console.Style) {
 	var words []string
 	look := console.Plain

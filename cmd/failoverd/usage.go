@@ -69,6 +69,7 @@ func missing(names []string) string {
 	return strings.Join(names, " and ") + " are missing"
 }
 
+// wrongUsage returns a usage error whose hint is the command's usage line.
 func wrongUsage(cmd *cobra.Command, message string) error {
 	return exitf(exitUsage, "%s", message).withHint("usage: %s", cmd.UseLine())
 }
@@ -120,7 +121,7 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 // synonyms are the words that other programs have for failoverd's commands.
 var synonyms = map[string]string{"list": "ls", "rm": "remove", "delete": "remove"}
 
-// doneElsewhere has the commands that do what people look for in a group that has no such command.
+// doneElsewhere maps subcommands that users expect, and that do not exist, to the commands that do the job.
 var doneElsewhere = map[string][]string{
 	"failoverd ls":   {"status"},
 	"server ls":      {"topology", "host ls"},

@@ -160,7 +160,7 @@ func (c *cli) printVerification(state api.VerifyState) {
 	}
 }
 
-// withoutControls escapes what a terminal would act on. The name of a table may hold any character.
+// withoutControls quotes text if it has control characters, which a terminal would act on. A table name may hold any character.
 func withoutControls(text string) string {
 	if strings.ContainsFunc(text, unicode.IsControl) {
 		return strconv.Quote(text)

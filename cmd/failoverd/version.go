@@ -14,7 +14,7 @@ import (
 // version is set by the linker: -X main.version=1.2.3.
 var version string
 
-// build says which build this is.
+// build holds the version, revision and platform of this binary.
 type build struct {
 	Version  string `json:"version"`
 	Revision string `json:"revision,omitempty"`
@@ -46,7 +46,7 @@ func thisBuild() build {
 	return b
 }
 
-// buildVersion is for logs.
+// buildVersion returns the version of this binary.
 func buildVersion() string { return thisBuild().Version }
 
 func (c *cli) versionCommand() *cobra.Command {

@@ -63,7 +63,7 @@ func heardText(s api.Status, w api.Watcher) string {
 	return ""
 }
 
-// answeringText says how many watchers answer, and names the others.
+// answeringText returns how many watchers answer, and names those that do not.
 func answeringText(a api.Answering) string {
 	if missing := a.Missing(); missing != "" {
 		return a.String() + ": " + missing
@@ -87,7 +87,7 @@ func (c *cli) leaderText(s api.Status) string {
 	return fmt.Sprintf("%s leads, %s", s.Leader.ID, answering)
 }
 
-// sayMissingWatchers names the watchers that are not known to answer, cannot store entries or soon cannot, and says what that means.
+// sayMissingWatchers prints the watchers that are not known to answer, cannot store entries or are low on disk space, and the effect.
 func (c *cli) sayMissingWatchers(s api.Status) {
 	for _, w := range s.Watchers {
 		if text := w.DiskWarning(console.Size); text != "" {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Presence says whether a watcher answers the one that made a Status.
+// Presence says whether a watcher is reachable from the watcher that made the Status.
 type Presence string
 
 // The values of Presence. Only the leader hears all watchers; for any other watcher most are PresenceUnknown.
@@ -17,7 +17,7 @@ const (
 	PresenceUnknown Presence = "unknown"
 )
 
-// silentAfter is the silence from which a watcher counts as away. The leader hears each one about ten times a second.
+// silentAfter is the time without contact after which a watcher counts as unreachable. The leader hears each about ten times a second.
 const silentAfter = 3 * time.Second
 
 // PresenceOf says whether the member w answers. A member that the leader has never heard is silent.
@@ -40,7 +40,7 @@ func (s Status) WithPresence() Status {
 	return s
 }
 
-// Answering lists the IDs of the voting watchers by their Presence.
+// Answering groups the IDs of the voting watchers by whether they are reachable.
 type Answering struct {
 	// SeenBy is the watcher whose knowledge this is.
 	SeenBy  string
@@ -72,7 +72,7 @@ func (s Status) Answering() Answering {
 	return a
 }
 
-// Storing returns the number of voting watchers that answer and can store entries. A failover needs a majority of such.
+// Storing returns the number of voting watchers that answer and can store journal entries. A failover needs a majority of them.
 func (a Answering) Storing() int {
 	n := len(a.Answer)
 	for _, w := range a.CannotStore {

@@ -91,7 +91,7 @@ func NewClient(addresses []string, tlsConfig *tls.Config) (*Client, error) {
 	return c, nil
 }
 
-// baseURLs returns the watchers' base URLs for what NewClient takes.
+// baseURLs converts the addresses that NewClient accepts to base URLs.
 func baseURLs(addresses []string, withTLS bool) (urls []string, err error) {
 	if addresses, err = endpoints.Expand(addresses); err != nil {
 		return nil, err

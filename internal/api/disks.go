@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Space is the room of a file system, as df counts it.
+// Space is the free and total size of a file system, as df reports them.
 type Space struct {
 	FreeBytes int64 `json:"freeBytes"`
 	SizeBytes int64 `json:"sizeBytes"`
@@ -46,13 +46,13 @@ func (s Storage) Encode() string {
 	return values.Encode()
 }
 
-// ParseStorage is the inverse of Storage.Encode. What it cannot read is unknown.
+// ParseStorage is the inverse of Storage.Encode. Fields that it cannot parse stay empty.
 func ParseStorage(header string) Storage {
 	values, _ := url.ParseQuery(header)
 	return Storage{Disk: parseSpace(values.Get("disk")), CannotStore: values.Get("cannotStore")}
 }
 
-// Files names a kind of a MySQL server's files. The values are a wire format and metric labels.
+// Files is a kind of MySQL files: data, binary log or relay log. The values are a wire format and metric labels.
 type Files string
 
 // The values of Files.
@@ -68,7 +68,7 @@ type Disk struct {
 	Space
 }
 
-// Disks are what a guard has measured at its server.
+// Disks is the disk space that the guard on a database server has measured.
 type Disks []Disk
 
 // Query returns the disks as query parameters. Watchers of earlier releases ignore these, whereas they refuse a request with a
@@ -91,15 +91,15 @@ func ParseDisks(query url.Values) (disks Disks) {
 	return disks
 }
 
-// Low returns the disks that have little room left.
+// Low returns the disks that are low on space.
 func (d Disks) Low() Disks {
 	return slices.DeleteFunc(slices.Clone(d), func(disk Disk) bool { return !disk.Low() })
 }
 
-// CheckDiskSpace names the warning of a disk with little room, in status and doctor.
+// CheckDiskSpace is the name of the low-disk-space warning in status and doctor.
 const CheckDiskSpace = "disk-space"
 
-// DiskWarning says that the watcher's disk has little room. It is empty if not, and once the watcher cannot store entries.
+// DiskWarning returns a warning if the watcher is low on disk space. It returns "" otherwise, and once the watcher cannot store entries.
 func (w Watcher) DiskWarning(size func(bytes int64) string) string {
 	if w.Disk == nil || !w.Disk.Low() || w.CannotStore != "" {
 		return ""

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// CARequest asks for the CA file that a token pins. A host sends it before it trusts the watcher, so it has no secret.
+// CARequest asks for the CA file whose hash is in an enrollment token. A host sends it before it trusts the watcher, so it has no secret.
 type CARequest struct {
 	Pin string `json:"pin"`
 }
@@ -18,7 +18,7 @@ type CAReply struct {
 	CA string `json:"ca"`
 }
 
-// EnrollRequest uses a token. The host that used it may send the same request again.
+// EnrollRequest redeems an enrollment token for a host. The same host may repeat the request.
 type EnrollRequest struct {
 	// Secret, Product and Roles are the token's. Roles may be fewer.
 	Secret  string             `json:"secret"`
@@ -34,7 +34,7 @@ type EnrollRequest struct {
 	DryRun bool `json:"dryRun,omitempty"`
 }
 
-// Grant is what a host needs for its roles, and no more.
+// Grant is the reply to an EnrollRequest: the certificates, accounts and settings that a host needs for its roles, and no more.
 type Grant struct {
 	Watchers []Watcher `json:"watchers"`
 	// Master names the product's master, or its first server. It is empty when there is none.
@@ -52,7 +52,7 @@ type Grant struct {
 	Settings
 }
 
-// Settings are the parts of a watcher's configuration that hosts get.
+// Settings are the parts of a watcher's configuration that an enrolling host receives.
 type Settings struct {
 	// The MySQL accounts. A web server gets none.
 	Probe       Account `json:"probe,omitzero"`
@@ -102,7 +102,7 @@ type EnrollServerRequest struct {
 	Policy *topology.Policy `json:"policy,omitempty"`
 }
 
-// RefreshReply has what an enrolled host keeps up to date.
+// RefreshReply answers an enrolled host's periodic refresh with the current watchers and, when due, a renewed certificate.
 type RefreshReply struct {
 	Watchers []Watcher `json:"watchers"`
 	// Certificate is the chain in PEM that replaces the caller's. It is empty until a renewal is due.
@@ -130,12 +130,12 @@ func CertificateFor(role, product, name, address string) pki.Request {
 	return request
 }
 
-// CA returns the CA file with this pin.
+// CA returns the CA file whose hash is pin.
 func (c *Client) CA(ctx context.Context, pin string) (CAReply, error) {
 	return call[CAReply](ctx, c, "/v1/enroll/ca", CARequest{Pin: pin}, false)
 }
 
-// Enroll uses a token. It is safe to retry.
+// Enroll redeems an enrollment token, and returns the host's certificates and settings. It is safe to retry.
 func (c *Client) Enroll(ctx context.Context, ask EnrollRequest) (Grant, error) {
 	return call[Grant](ctx, c, "/v1/enroll", ask, false)
 }

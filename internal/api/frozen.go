@@ -11,10 +11,10 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// errSilent is why a request to a frozen watcher ends.
+// errSilent is the cause with which a request to a frozen watcher is cancelled.
 var errSilent = errors.New("it gives no sign of life")
 
-// changePatience is how many times longer than FrozenAfter a change is waited for, because giving up leaves its outcome unknown.
+// changePatience multiplies FrozenAfter for a request that changes something, because giving up leaves its outcome unknown.
 const changePatience = 4
 
 // whileAlive returns a context that ends when the watcher at address has given no sign of life for limit. It asks /livez meanwhile,
@@ -47,7 +47,7 @@ func (c *Client) answers(ctx context.Context, address string) bool {
 	return err == nil
 }
 
-// untilSilent returns a context that ends after limit. Each call of heard sets a new limit, from then on.
+// untilSilent returns a context that is cancelled after limit. Each call of heard restarts the timer with a new limit.
 func untilSilent(ctx context.Context, limit time.Duration) (_ context.Context, heard func(next time.Duration), stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(limit, func() { cancel(errSilent) })

@@ -8,7 +8,7 @@ type HandOverRequest struct {
 	UUID string `json:"uuid"`
 }
 
-// HandOverReply says what became of the duties of a server that is about to be stopped. It may stop after any reply.
+// HandOverReply says whether a server that is about to stop is still the master or an acker. It may stop after any reply.
 type HandOverReply struct {
 	Product string `json:"product,omitempty"`
 	Server  string `json:"server,omitempty"`
@@ -19,7 +19,7 @@ type HandOverReply struct {
 	Why  string `json:"why,omitempty"`
 }
 
-// HandOver asks the leader to free a server of its duties before it stops, and waits for the result. Asking twice is harmless.
+// HandOver asks the leader to move a stopping server's master or acker role to another server, and waits. It is safe to retry.
 func (c *Client) HandOver(ctx context.Context, ask HandOverRequest) (HandOverReply, error) {
 	return call[HandOverReply](ctx, c, "/v1/hand-over", ask, false)
 }

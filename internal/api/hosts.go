@@ -13,7 +13,7 @@ type HostInfo struct {
 	LastContactMs int64 `json:"lastContactMs"`
 }
 
-// HostReport is what a host says about itself when it refreshes a certificate. Up to 0.3.0 it is empty.
+// HostReport is what a host reports about itself when it refreshes a certificate. Releases up to 0.3.0 send it empty.
 type HostReport struct {
 	Version string `json:"version,omitempty"`
 	// Operator is the certificate that "failoverd init" has left there, and HasCAKey says that ca.key is there too.
@@ -22,7 +22,7 @@ type HostReport struct {
 	HasCAKey bool                `json:"hasCAKey,omitempty"`
 }
 
-// RemoveHostRequest takes a host out. Repeat it until the answer is Done.
+// RemoveHostRequest asks to remove a host from the installation. Repeat it until the answer is Done.
 type RemoveHostRequest struct {
 	// Name is NAME, or NAME@ADDRESS where several hosts have one name.
 	Name string `json:"name"`
@@ -32,7 +32,7 @@ type RemoveHostRequest struct {
 	DryRun  bool   `json:"dryRun,omitempty"`
 }
 
-// HostRemoval says how far the removal of a host is.
+// HostRemoval is the progress of a host's removal.
 type HostRemoval struct {
 	Host journal.HostRecord `json:"host"`
 	// Steps are what was left to do when the request came.

@@ -9,7 +9,7 @@ type LeaveRequest struct {
 	DryRun bool   `json:"dryRun,omitempty"`
 }
 
-// LeaveReply says what the watchers give up.
+// LeaveReply lists the products that the watchers stop managing because a host leaves.
 type LeaveReply struct {
 	// Released are the products that are set to mode observe, and whose semi-sync is switched off.
 	Released []string `json:"released,omitempty"`
@@ -18,7 +18,7 @@ type LeaveReply struct {
 	Master string `json:"master,omitempty"`
 }
 
-// Leave asks the leader to release the products that depend on a host, and waits for the result. Asking twice is harmless.
+// Leave asks the leader to stop managing the products that depend on a leaving host, and waits for the result. It is safe to retry.
 func (c *Client) Leave(ctx context.Context, ask LeaveRequest) (LeaveReply, error) {
 	return call[LeaveReply](ctx, c, "/v1/leave", ask, false)
 }

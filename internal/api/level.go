@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Level is the one judgement of a product. Status, panel, checks, metrics and notifications only map it to their own words.
+// Level returns the product's overall health level. Status, panel, checks, metrics and notifications only map it to their own words.
 func (p Product) Level() summary.Level {
 	answers, ready, v := p.Summarized(), p.Rehearsed().Worst(), p.Verdict
 	switch {
@@ -28,12 +28,12 @@ func (p Product) Level() summary.Level {
 	return summary.Healthy
 }
 
-// judged says that the verdict is a leader's. That of a later release may be of a rule that this one does not know.
+// judged reports whether a leader has set the verdict. A later release may use a rule that this one does not know.
 func (p Product) judged() bool {
 	return p.Verdict.Row().Name != "" || p.Verdict.Action != topology.None && p.Verdict.Action != ""
 }
 
-// Summarized returns the Summary. For a watcher that sends none, it has what the older fields say of writes and of the task.
+// Summarized returns p.Summary. If an older watcher sent none, it derives the write state and the task from the other fields.
 func (p Product) Summarized() Summary {
 	if p.Summary != nil {
 		return *p.Summary
@@ -47,6 +47,7 @@ func (p Product) Summarized() Summary {
 	return out
 }
 
+// writesByServers infers from the master's state whether writes work, for an older watcher that sends no Summary.
 func (p Product) writesByServers() topology.Claim {
 	i := slices.IndexFunc(p.Servers, func(s Server) bool { return s.Seat == topology.Master })
 	if i < 0 {
@@ -66,12 +67,13 @@ func (p Product) writesByServers() topology.Claim {
 	}
 }
 
-// Rehearsed returns the Readiness. For a watcher that sends none, it is no or unknown: such a watcher looks at the servers alone.
+// Rehearsed returns p.Readiness. An older watcher sends none and checks only the servers, so the answer is then no or unknown.
 func (p Product) Rehearsed() promote.Readiness { return readinessOr(p.Readiness, p.NoFailover) }
 
-// Rehearsed is like Product.Rehearsed.
+// Rehearsed returns e.Readiness, or an answer of no or unknown if an older watcher sent none.
 func (e Explanation) Rehearsed() promote.Readiness { return readinessOr(e.Readiness, e.NoFailover) }
 
+// readinessOr returns sent or, if an older watcher sent none, a readiness derived from its reason noFailover.
 func readinessOr(sent promote.Readiness, noFailover string) promote.Readiness {
 	switch {
 	case len(sent) > 0:

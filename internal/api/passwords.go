@@ -15,8 +15,8 @@ type PasswordsReply struct {
 	Own journal.PasswordSet `json:"own,omitempty"`
 }
 
-// Rotation says how far a rotation of a product's passwords is. The zero value begins one, or resumes the open one. Send each answer back
-// for the next step, until it is Done.
+// Rotation is the progress of a product's password rotation. Send the zero value to start or resume one, then send each reply back for the
+// next step, until it is Done.
 type Rotation struct {
 	ID uint64 `json:"id,omitempty"`
 	// Cleared are the servers at which only the new passwords log in, and the sessions from before have been ended.
@@ -32,7 +32,7 @@ func (s *Settings) Account(which journal.Account) *Account {
 		journal.ReplicationAccount: &s.Replication, journal.DumpAccount: &s.Dump}[which]
 }
 
-// ForProduct returns the grant with the passwords for the host's MySQL server in its accounts.
+// ForProduct returns g with the product's own passwords in its MySQL accounts, if the product has any.
 func (g Grant) ForProduct() Grant {
 	if g.Passwords != nil {
 		for _, account := range journal.Accounts {
@@ -47,7 +47,7 @@ func (c *Client) Passwords(ctx context.Context, product string) (PasswordsReply,
 	return get[PasswordsReply](ctx, c, productPath(product, "passwords"), nil)
 }
 
-// RotatePasswords takes the next step of a rotation. It is safe to retry.
+// RotatePasswords takes the next step of a product's password rotation. It is safe to retry.
 func (c *Client) RotatePasswords(ctx context.Context, product string, sofar Rotation) (Rotation, error) {
 	return call[Rotation](ctx, c, productPath(product, "passwords"), sofar, false)
 }

@@ -21,7 +21,7 @@ func (c *Client) makePrintable(reply any) {
 	})
 }
 
-// printableSentence returns one line with room for a whole reason and the words around it.
+// printableSentence returns text as one line without control characters, cut to four times the longest reason.
 func printableSentence(text string) string {
 	return printable.Line(printable.Cut(text, 4*printable.MaxReason))
 }

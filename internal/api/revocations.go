@@ -6,13 +6,13 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// The paths of the revocations, and the one at which the other watchers tell the leader of a revoked caller.
+// The API paths for revocations, and for a watcher's report to the leader that it refused a revoked certificate.
 const (
 	RevocationsPath = "/v1/revocations"
 	RefusalsPath    = "/v1/peer/refusals"
 )
 
-// RevokeRequest asks to take the access of certificates back.
+// RevokeRequest asks to revoke certificates.
 type RevokeRequest struct {
 	// Role and Name are the owner's.
 	Role string `json:"role"`
@@ -38,7 +38,7 @@ type RevokeReply struct {
 	Others []string `json:"others,omitempty"`
 }
 
-// Revoke takes the access of certificates back at every watcher.
+// Revoke revokes certificates at every watcher.
 func (c *Client) Revoke(ctx context.Context, ask RevokeRequest) (RevokeReply, error) {
 	return call[RevokeReply](ctx, c, RevocationsPath, ask, !ask.DryRun)
 }

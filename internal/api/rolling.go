@@ -35,7 +35,7 @@ type RollingReply struct {
 	Notes []string `json:"notes,omitempty"`
 }
 
-// RestartReport is what a guard tells the leader every few seconds, in order to get orders to restart mysqld.
+// RestartReport is a guard's poll, sent every few seconds, for the leader's request to restart mysqld.
 type RestartReport struct {
 	// UUID is the server's.
 	UUID string `json:"uuid"`
@@ -48,7 +48,7 @@ type RestartReport struct {
 	Failed string `json:"failed,omitempty"`
 }
 
-// RestartOrder answers a RestartReport.
+// RestartOrder answers a RestartReport, and tells the guard whether to restart mysqld.
 type RestartOrder struct {
 	// Order identifies the order to restart mysqld, 0 for none. The guard carries it out only when it is Confirmed.
 	Order     uint64 `json:"order,omitempty"`
@@ -73,7 +73,7 @@ func (c *Client) CancelRollingRestart(ctx context.Context, product string) error
 	return c.delete(ctx, productPath(product, "rolling-restart"))
 }
 
-// ReportRestart sends a guard's report, and returns the leader's order.
+// ReportRestart sends a guard's poll, and returns whether the leader wants mysqld restarted.
 func (c *Client) ReportRestart(ctx context.Context, report RestartReport) (RestartOrder, error) {
 	return call[RestartOrder](ctx, c, "/v1/guard/restart", report, false)
 }

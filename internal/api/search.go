@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// search is the way of one request from watcher to watcher, until the leader answers.
+// search is the state of one request that tries watcher after watcher until the leader answers.
 type search struct {
 	*Client
 	exchange
@@ -54,7 +54,7 @@ func IsRetryable(err error) bool {
 	return errors.Is(err, ErrUnreachable) || errors.Is(err, ErrNoQuorum)
 }
 
-// round asks each watcher in turn. It moves on to the next only if one is unreachable or does not lead to the leader.
+// round sends the request to each watcher in turn. It moves on only if one is unreachable or cannot redirect to the leader.
 func (s *search) round(ctx context.Context) error {
 	var failures []string
 	var noQuorum error
@@ -96,7 +96,7 @@ func (s *search) round(ctx context.Context) error {
 	return cmp.Or(noQuorum, fmt.Errorf("%w: %s", ErrUnreachable, strings.Join(failures, "; ")))
 }
 
-// learn adds the watchers that one without a leader has named to those that are asked.
+// learn adds the peers that a leaderless watcher has named to the watchers to try.
 func (s *search) learn(peers, given []string) {
 	for _, peer := range peers {
 		isNew := !slices.Contains(given, peer) && !slices.Contains(s.named, peer)
@@ -139,7 +139,7 @@ func (e exchange) decode(r reply) error {
 	return nil
 }
 
-// reasonOf returns the text of an ErrUnreachable without its first words.
+// reasonOf returns the text of an ErrUnreachable without the prefix "no watcher answers: ".
 func reasonOf(err error) string { return strings.TrimPrefix(err.Error(), ErrUnreachable.Error()+": ") }
 
 // hostOf returns the host:port of a URL.

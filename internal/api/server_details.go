@@ -63,7 +63,7 @@ type ActivityReading struct {
 	Problem string `json:"problem,omitempty"`
 }
 
-// Lag is for how long the master has had a transaction that a replica has not executed.
+// Lag is a replica's replication lag: how long the master has had a transaction that the replica has not executed.
 type Lag struct {
 	Ms int64 `json:"ms"`
 	// AtLeast is true when the replica fell behind before the answering watcher started.
@@ -87,7 +87,7 @@ func (p Product) LagText(s Server) string {
 	return Seconds(s.Behind.Ms)
 }
 
-// Seconds writes milliseconds in whole seconds, and a long time in minutes or hours.
+// Seconds formats milliseconds as whole seconds, or a long time as minutes or hours.
 func Seconds(ms int64) string {
 	switch d := time.Duration(ms) * time.Millisecond; {
 	case d < 10*time.Minute:
@@ -99,14 +99,14 @@ func Seconds(ms int64) string {
 	}
 }
 
-// Trends is the last hour of a server or a product, as the answering watcher saw it. A product has the commits of its master,
-// and the highest lag of those replicas in rotation that answer and have no SOURCE_DELAY.
+// Trends has the lag and commit rate of a server or a product over the last hour, as the answering watcher saw them. For a product these
+// are its master's commits, and the highest lag of the reachable replicas in rotation without SOURCE_DELAY.
 type Trends struct {
 	LagSeconds       Series `json:"lagSeconds"`
 	CommitsPerSecond Series `json:"commitsPerSecond"`
 }
 
-// Series is one value over time. Nil is unknown.
+// Series is a time series of one metric. A nil value is unknown.
 type Series struct {
 	Current *float64 `json:"current"`
 	// Peaks has the highest value of each StepMs, the oldest first. The last one is the present step.

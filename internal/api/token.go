@@ -16,8 +16,8 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// Token is what a person carries to a host that is to enroll. Its text is fd1/ROLES/PRODUCT/WATCHERS/PIN/SECRET.
-// Roles and Product only tell the host what to ask for: the watchers go by their own record of the token.
+// Token is the one-time credential with which a host enrolls. Its text is fd1/ROLES/PRODUCT/WATCHERS/PIN/SECRET. Roles and Product only
+// tell the host what to ask for: the watchers go by their own record of the token.
 type Token struct {
 	Roles   []journal.HostRole
 	Product string
@@ -36,7 +36,7 @@ func Pin(ca []byte) string {
 	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(sum[:])
 }
 
-// brackets keeps the brackets of IPv6 addresses, which a shell would expand, out of a token.
+// brackets escapes the brackets of IPv6 addresses in a token, which a shell would expand.
 var brackets = strings.NewReplacer("[", "%5B", "]", "%5D", "%", "%25")
 
 // Text returns the token as it is printed, with its secret.
@@ -134,7 +134,7 @@ func (c *Client) Tokens(ctx context.Context) ([]TokenInfo, error) {
 	return get[[]TokenInfo](ctx, c, "/v1/tokens", nil)
 }
 
-// RevokeToken takes a token back.
+// RevokeToken revokes an enrollment token.
 func (c *Client) RevokeToken(ctx context.Context, id string) error {
 	return c.delete(ctx, "/v1/tokens/"+url.PathEscape(id))
 }

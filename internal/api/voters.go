@@ -7,7 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Voters returns the voting watchers as a rehearsal needs them.
+// Voters returns the voting watchers and whether each can store entries, as input for the failover readiness check.
 func (s Status) Voters() (voters []promote.Watcher) {
 	for _, w := range s.Watchers {
 		if !w.Voter {

@@ -33,7 +33,8 @@ func Credentials(m config.MySQL) (c mysql.Credentials, err error) {
 	return c, err
 }
 
-// WithKeyrings returns the accounts with the passwords that a product has in the journal. Where it has none, those of c stay.
+// WithKeyrings returns c with each account set to use the product's passwords from the journal. An account that has none there keeps the
+// password in c.
 func WithKeyrings(c mysql.Credentials, passwords func(journal.Account) []string) mysql.Credentials {
 	c.Probe = c.Probe.WithKeyring(func() []string { return passwords(journal.ProbeAccount) })
 	c.Control = c.Control.WithKeyring(func() []string { return passwords(journal.ControlAccount) })

@@ -18,10 +18,10 @@ type BaseTiming struct {
 	Logical bool
 }
 
-// basePause is the shortest pause after a physical base that failed. An attempt may have copied the whole server.
+// basePause is the shortest backoff after a failed physical base. An attempt may have copied the whole server.
 const basePause = 10 * time.Minute
 
-// BaseDue says whether a physical base is to begin now. Without Every, one is taken only when a person asks for it.
+// BaseDue reports whether a physical base should start now. If t.Every is 0, only an operator's request starts one.
 func BaseDue(t BaseTiming) bool {
 	if t.Ordered {
 		return t.Wait == ""
@@ -35,7 +35,7 @@ func BaseDue(t BaseTiming) bool {
 	return begin
 }
 
-// OrderBase asks a running service for a physical base now.
+// OrderBase asks a running service to take a physical base (a copy of the data directory) now.
 func (s *Service) OrderBase() { s.set(func() { s.baseOrdered = true }) }
 
 // takeBases takes a physical base whenever one is due. Snapshots and shipping go on meanwhile.
@@ -79,7 +79,7 @@ func (s *Service) takeBases(ctx context.Context) {
 	}
 }
 
-// takeBase takes one physical base, and gives it up when a snapshot would be given up. The error is then a yielded.
+// takeBase takes one physical base. A failover cancels it as it does a snapshot, and the error is then a cancelledError.
 func (s *Service) takeBase(ctx context.Context, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	task := s.task()
 	task.Physical = true
@@ -100,7 +100,7 @@ type runningBase struct {
 	cancel context.CancelCauseFunc
 }
 
-// OnceBase takes one physical base now and brings it to all stores.
+// OnceBase takes one physical base now and copies it to all stores.
 func (s *Service) OnceBase(ctx context.Context, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	s.surveyStores(ctx)
 	if s.config.Leader != nil {

@@ -12,9 +12,10 @@ import (
 // calendarLength is how far back a report lists the days with snapshots and drills.
 const calendarLength = 6 * 7 * 24 * time.Hour
 
-// calendar has the days by their dates.
+// calendar counts the snapshots and drills of each day, by UTC date.
 type calendar map[string]*wire.Day
 
+// of returns the entry for the UTC date of at, and creates it if needed.
 func (c calendar) of(at time.Time) *wire.Day {
 	date := at.UTC().Format(time.DateOnly)
 	if c[date] == nil {
@@ -23,7 +24,7 @@ func (c calendar) of(at time.Time) *wire.Day {
 	return c[date]
 }
 
-// drills counts the drills of one place. Each report is in one place only.
+// drills counts the passed and failed drills of one store. Each report is in only one store.
 func (c calendar) drills(reports []snapshot.DrillReport) {
 	for _, r := range reports {
 		if r.Passed {
@@ -34,7 +35,7 @@ func (c calendar) drills(reports []snapshot.DrillReport) {
 	}
 }
 
-// since are the days from that time on, the oldest first.
+// since returns the days from at on, the oldest first.
 func (c calendar) since(at time.Time) []wire.Day {
 	var out []wire.Day
 	for _, date := range slices.Sorted(maps.Keys(c)) {

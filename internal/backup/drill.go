@@ -65,7 +65,7 @@ func (s *Service) drill(ctx context.Context) {
 		time.Duration(note.RestoreMs)*time.Millisecond)
 }
 
-// Drill implements Operations.
+// Drill implements Operations. It test-restores the newest backup on a temporary server.
 func (c *Runner) Drill(ctx context.Context) (wire.DrillNote, error) {
 	report, err := restore.Drills{Repository: c.Repository.WithoutSlow(ctx), Scratch: c.Scratch, Workers: c.Workers}.Run(ctx, "")
 	if report.LogFailed && ctx.Err() == nil {

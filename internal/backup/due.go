@@ -27,7 +27,7 @@ type Timing struct {
 	Acks bool
 }
 
-// Due says whether a snapshot is to begin now, and if one is due and may not, why.
+// Due reports whether a snapshot should start now. If one is due but must wait, why gives the reason.
 func Due(t Timing) (begin bool, why string) {
 	switch {
 	case !t.Ordered && !t.missing() && !t.urgent():
@@ -57,7 +57,7 @@ type RefillTiming struct {
 	Failed   time.Time
 }
 
-// refillPause is the longest pause after tries that failed.
+// refillPause is the longest backoff after failed automatic restores.
 const refillPause = 5 * time.Minute
 
 // RefillDue reports whether an automatic restore is to start now.
@@ -73,24 +73,23 @@ func RefillDue(t RefillTiming) bool {
 	return !t.Now.Before(t.Failed.Add(pauseAfter(t.Failures, refillPause)))
 }
 
-// urgent says whether no snapshot has begun since one was needed.
+// urgent reports whether a snapshot is needed at once, and none has started since that was noticed.
 func (t Timing) urgent() bool { return t.Newest.Before(t.Needed) }
 
-// missing says whether the present interval has no snapshot yet. One from the future
-// was taken while a clock was wrong and stands for nothing.
+// missing reports whether the current interval has no snapshot yet. A snapshot from the future does not count: a clock was wrong
+// when it was taken.
 func (t Timing) missing() bool {
 	return t.Newest.Before(Slot(t.Product, t.Every, t.Now)) || t.Newest.Sub(t.Now) > t.Every
 }
 
-// Slot is the latest time at or before now when a snapshot was due: multiples of
-// every on the wall clock (UTC), and a jitter from the product's name, so that not
-// all products begin at the same second.
+// Slot returns the latest scheduled time at or before now. These times are multiples of every on the UTC clock, plus a jitter
+// from the product's name, so that not all products start in the same second.
 func Slot(product string, every time.Duration, now time.Time) time.Time {
 	late := jitter(product, every)
 	return now.Add(-late).UTC().Truncate(every).Add(late)
 }
 
-// jitter is up to a fifth of every, in whole seconds where that leaves anything.
+// jitter returns a fixed delay for a product, of up to a fifth of every. It is in whole seconds if every is a minute or more.
 func jitter(product string, every time.Duration) time.Duration {
 	hash := fnv.New64a()
 	_, _ = hash.Write([]byte(product)) // never fails (documentation of hash)
@@ -102,8 +101,7 @@ func jitter(product string, every time.Duration) time.Duration {
 	return late
 }
 
-// pauseAfter is how long to wait after so many failures: 5 s and twice as long each
-// time, but never longer than until the next is due anyway.
+// pauseAfter returns the wait after failed attempts. It starts at 5 s and doubles, but never exceeds the interval every.
 func pauseAfter(failures int, every time.Duration) time.Duration {
 	return retry.Backoff{First: 5 * time.Second, Max: min(every, 1280*time.Second)}.After(failures)
 }

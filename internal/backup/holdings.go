@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// Holdings are the snapshots and the binary log in the stores of a product. They tell to which moments it can be restored.
+// Holdings lists the snapshots and the binary log in a product's stores, from which the restorable time ranges are computed.
 type Holdings struct {
 	// line is the history that a restore follows unless it is told otherwise; nil if that is not known.
 	line      snapshot.Lineage
@@ -22,13 +22,15 @@ type Holdings struct {
 	unknown string
 }
 
-// ReadHoldings adds the stores' binary log to what Repository.List has returned.
+// ReadHoldings lists the binary log in each store, and combines it with the results of Repository.List (held and unread).
 func ReadHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.StoredSnapshot, unread []error) Holdings {
 	return readHoldings(ctx, r, held, unread, binlog.ExtentIn)
 }
 
+// extentReader lists the binary log in one store, as binlog.ExtentIn does.
 type extentReader func(context.Context, *snapshot.Repository, snapshot.NamedStore, snapshot.Lineage) (binlog.Extent, error)
 
+// readHoldings is ReadHoldings with the function that lists a store's binary log as an argument.
 func readHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.StoredSnapshot, unread []error, read extentReader) Holdings {
 	h := Holdings{snapshots: held, logs: map[string]binlog.Extent{}}
 	line, err := r.Lineage(ctx, 0)
@@ -52,7 +54,8 @@ func readHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.S
 	return h
 }
 
-// Reach returns the latest moment that a restore from a snapshot reaches. It is zero for one that no restore begins with unasked.
+// Reach returns the latest time that can be restored from snapshot m and the binary log. It is zero for a snapshot that a restore uses
+// only on request.
 func (h Holdings) Reach(m snapshot.Manifest) time.Time {
 	if h.line == nil || h.line.Last().Doubt != "" || m.Damage != "" || !m.Diverged.Empty() || !h.line.Holds(m) {
 		return time.Time{}
@@ -74,10 +77,10 @@ func (h Holdings) Reach(m snapshot.Manifest) time.Time {
 	return until
 }
 
-// mostWindows bounds the windows that are named.
+// mostWindows is the most restorable time ranges that a report lists.
 const mostWindows = 4
 
-// Restorable is the answer that status, the panel and "backup ls" give.
+// Restorable returns the restorable time ranges and the state of encryption, as status, the panel and "backup ls" show them.
 func (h Holdings) Restorable() wire.Restorable {
 	r := wire.Restorable{Encryption: h.encryption(), Windows: []wire.Window{}, Unknown: h.unknown}
 	for _, log := range h.logs {
@@ -105,7 +108,7 @@ func (h Holdings) Restorable() wire.Restorable {
 	return r
 }
 
-// encryption counts every stored snapshot, for one that cannot be restored still shows its rows.
+// encryption reports whether all, some or none of the backups are encrypted. Unusable snapshots count too: they still expose their rows.
 func (h Holdings) encryption() wire.EncryptedPart {
 	var encrypted, plain bool
 	for _, m := range h.snapshots {
@@ -125,7 +128,7 @@ func (h Holdings) encryption() wire.EncryptedPart {
 	return wire.EncryptionUnknown
 }
 
-// with returns the holdings and what a store's shipper has added since they were read.
+// with returns the holdings plus the binary log that was shipped to a store since they were listed.
 func (h Holdings) with(store string, shipped Shipped) Holdings {
 	log, listed := h.logs[store]
 	if !listed || shipped.Timeline.Number != h.line.Last().Number {

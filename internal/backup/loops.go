@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// The loops of a Service: each does one kind of work after the other and none waits for another.
+// The loops of a Service. Each does one kind of work, and none waits for another.
 
 // take takes a snapshot whenever one is due.
 func (s *Service) take(ctx context.Context) {
@@ -26,8 +26,8 @@ func (s *Service) take(ctx context.Context) {
 	}
 }
 
-// due reports whether a snapshot is to begin, or else why it waits. order is the number of the operator's request that it
-// answers, or 0.
+// due reports whether a snapshot should start now, or else why it waits. The last result is the number of the operator's
+// request that it answers, or 0.
 func (s *Service) due(now time.Time) (begin bool, why string, order uint64) {
 	wait := s.wait()
 	s.mu.Lock()
@@ -57,7 +57,7 @@ func (s *Service) due(now time.Time) (begin bool, why string, order uint64) {
 	return begin, why, order
 }
 
-// shortfallLocked says why a restore falls short until there is a new snapshot, empty if it does not.
+// shortfallLocked returns why a restore would be incomplete until a new snapshot is taken, or "".
 func (s *Service) shortfallLocked() string {
 	newest := s.survey.Newest
 	if newest == nil || s.survey.Damaged != "" {
@@ -82,6 +82,7 @@ func (s *Service) shortfallLocked() string {
 	return ""
 }
 
+// task returns the settings for the next snapshot.
 func (s *Service) task() TakeOptions {
 	t := TakeOptions{Chain: s.chain(), Latest: s.chain}
 	s.mu.Lock()
@@ -93,6 +94,7 @@ func (s *Service) task() TakeOptions {
 	return t
 }
 
+// takeOne takes one snapshot and records the outcome. The last argument is the number of the operator's request, or 0.
 func (s *Service) takeOne(ctx context.Context, order uint64) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -113,7 +115,7 @@ func (s *Service) takeOne(ctx context.Context, order uint64) {
 	}
 }
 
-// took notes a good snapshot.
+// took logs a successful snapshot, clears the failure state and wakes the maintenance of the stores.
 func (s *Service) took(m snapshot.Manifest, order uint64) {
 	s.config.Logger.Info("snapshot taken", "id", m.ID, "rows", m.Totals.Rows, "bytes", m.Totals.Bytes, "read", m.Totals.ReadBytes,
 		"stored", m.Totals.StoredBytes,
@@ -140,7 +142,7 @@ func (s *Service) took(m snapshot.Manifest, order uint64) {
 	s.wake()
 }
 
-// failed notes that none could be taken; the history has the first failure of a row.
+// failed records a failed snapshot. Of consecutive failures, only the first goes into the history.
 func (s *Service) failed(err error, order uint64) {
 	s.config.Logger.Error("snapshot failed", "error", err)
 	now := time.Now()
@@ -158,6 +160,7 @@ func (s *Service) failed(err error, order uint64) {
 	}
 }
 
+// answerLocked marks an operator's snapshot request as done. why is its error, or "". Number 0 is ignored.
 func (s *Service) answerLocked(order uint64, why string) {
 	if order != 0 {
 		s.done, s.doneWhy = order, why
@@ -197,7 +200,7 @@ func (s *Service) surveyStores(ctx context.Context) {
 	s.surveyed = s.surveyed || answered
 }
 
-// shipTimeout is how long shipping may fail before the history has it.
+// shipTimeout is how long binary log shipping may fail before that is recorded in the history.
 const shipTimeout = time.Minute
 
 // ship ships the binary log to a store, and retries after a failure.
@@ -214,6 +217,7 @@ func (s *Service) ship(ctx context.Context, store string) {
 	}
 }
 
+// shipped records the progress of shipping to a store, and reports new gaps, new timelines and recovery from a failure.
 func (s *Service) shipped(store string, now Shipped) {
 	if now.Unavailable != nil {
 		s.shipFailed(store, now.Unavailable)
@@ -245,6 +249,7 @@ func (s *Service) shipped(store string, now Shipped) {
 	}
 }
 
+// shipFailed records that shipping to a store failed. A lasting failure goes into the history once.
 func (s *Service) shipFailed(store string, err error) {
 	now := time.Now()
 	s.mu.Lock()

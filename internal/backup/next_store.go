@@ -14,14 +14,15 @@ import (
 )
 
 const (
-	// A snapshot leaves a store that is slow at slowLooks looks in a row, one each slowLookEvery. Much work hangs on it, so one is not enough.
+	// A snapshot abandons a store after slowLooks slow probes in a row, one each slowLookEvery. Much work is lost, so one is not enough.
 	slowLooks     = 3
 	slowLookEvery = 5 * time.Second
 	// cleanupTimeout is how long the next store waits for a snapshot that has left a slow one to end.
 	cleanupTimeout = 12 * time.Second
 )
 
-// intoFirstWorking takes a snapshot into one store after the other, until it succeeds or fails for a reason that no store is to blame for.
+// intoFirstWorking tries to take a snapshot into each store in turn. It stops at the first success, or at an error that is not the
+// store's fault.
 func (c *Runner) intoFirstWorking(ctx context.Context,
 	take func(context.Context, snapshot.NamedStore) (snapshot.Manifest, error)) (snapshot.Manifest, error) {
 	if len(c.Repository.Places) == 1 {
@@ -56,9 +57,9 @@ type unreadStore struct{ error }
 
 func (u unreadStore) Unwrap() error { return u.error }
 
-// inOrderOfUse returns the stores in their configured order, but those last that take no small write in time, or that refused a
-// snapshot and took no copy since: a store that is nearly full would have the server read twice each time. Those of low
-// bandwidth come just before these.
+// inOrderOfUse returns the stores in the order in which a snapshot tries them: healthy ones as configured, then those with low
+// bandwidth, then those that refused a snapshot and took no copy since, then those that fail a test write. A nearly full store must come
+// late, or the server would be read twice each time.
 func (c *Runner) inOrderOfUse(ctx context.Context) []snapshot.NamedStore {
 	key := snapshot.ProbeKey(c.Repository.Product)
 	errs := c.Repository.Probe(ctx, func(ctx context.Context, store object.Store) error {
@@ -87,7 +88,7 @@ func (c *Runner) inOrderOfUse(ctx context.Context) []snapshot.NamedStore {
 	return slices.Concat(working, narrow, refused, failing)
 }
 
-// noteRefusal notes that a store refused a snapshot, or that it took a copy of one.
+// noteRefusal records that a store refused a snapshot (true), or has accepted a copy of one since (false).
 func (c *Runner) noteRefusal(store string, refused bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,7 +98,7 @@ func (c *Runner) noteRefusal(store string, refused bool) {
 	c.refused[store] = refused
 }
 
-// unlessSlow takes a snapshot into a store, and gives it up when that store stays slow.
+// unlessSlow takes a snapshot into a store, and cancels it with snapshot.ErrSlow if that store stays slow.
 func (c *Runner) unlessSlow(ctx context.Context, p snapshot.NamedStore,
 	take func(context.Context, snapshot.NamedStore) (snapshot.Manifest, error)) (snapshot.Manifest, error) {
 	taking, cancel := c.untilSlow(ctx, p.Name, slowLookEvery, slowLooks)

@@ -8,14 +8,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Shipped is how far the binary log is in a store.
+// Shipped is the progress of binary log shipping to one store, with its timeline and encryption.
 type Shipped struct {
 	binlog.Shipped
 	Timeline  snapshot.Timeline
 	Encrypted bool
 }
 
-// Base is the snapshot that a restore from a store would begin with.
+// Base describes the snapshot that a restore from one store would start with.
 type Base struct {
 	GTIDs topology.GTIDSet
 	Point time.Time
@@ -43,14 +43,14 @@ func recoveryPoint(base *Base, log Shipped) (at time.Time, gap string) {
 	return log.Run.Until, log.Run.Gap
 }
 
-// damagedLog is what a scrub found in a store's binary log, and when.
+// damagedLog records the damage that a scrub found in a store's binary log, and when.
 type damagedLog struct {
 	at  time.Time
 	why string
 }
 
-// noteLogDamage says that a restore from the newest snapshot in a store would stop in its log. That holds the store's recovery
-// point back, and starts a snapshot.
+// noteLogDamage records that a restore from a store's newest snapshot would fail in the binary log. That stops the store's recovery
+// point from advancing, and starts a new snapshot.
 func (c *Runner) noteLogDamage(place string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,7 +60,7 @@ func (c *Runner) noteLogDamage(place string, err error) {
 	c.logDamage[place] = damagedLog{time.Now(), err.Error()}
 }
 
-// baseOf describes a snapshot in a store as the beginning of a restore.
+// baseOf describes snapshot m in a store as the start of a restore, with any known damage to the log after it.
 func (c *Runner) baseOf(place string, m snapshot.Manifest) *Base {
 	c.mu.Lock()
 	defer c.mu.Unlock()

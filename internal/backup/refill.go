@@ -53,6 +53,7 @@ func (s *Service) refill(ctx context.Context) {
 	}
 }
 
+// refillOne runs one automatic restore that the leader requested, and records its progress and outcome.
 func (s *Service) refillOne(ctx context.Context, order wire.Refill) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -105,7 +106,7 @@ func (s *Service) refillOne(ctx context.Context, order wire.Refill) {
 	}
 }
 
-// refillOrderedLocked cancels a restore that the leader no longer asks for.
+// refillOrderedLocked cancels a running restore if the leader has withdrawn its request or is silent.
 func (s *Service) refillOrderedLocked(now time.Time) {
 	r, order := &s.refilling, s.orders.Refill
 	silent := now.Sub(s.heard)

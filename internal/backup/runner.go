@@ -48,18 +48,18 @@ type Runner struct {
 	stores  slowStores
 
 	mu         sync.Mutex
-	logDamage  map[string]damagedLog // by place
+	logDamage  map[string]damagedLog // by store
 	swept      map[string]time.Time
 	marks      map[string]*snapshot.Marks
-	refused    map[string]bool // by place: it refused a snapshot, and none was copied to it since
+	refused    map[string]bool // by store: it refused a snapshot, and none was copied to it since
 	bandwidths bandwidths
-	scrubs     map[string]logScrubs // by place
+	scrubs     map[string]logScrubs // by store
 }
 
-// sweepEvery is how often a store is swept: it lists everything that is in it.
+// sweepEvery is how often expired backups are removed from a store. Each sweep lists the whole store.
 const sweepEvery = time.Hour
 
-// Take implements Operations.
+// Take implements Operations. It takes a snapshot into the first store that accepts it.
 func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	release, err := c.lockFor(ctx, t)
 	if err != nil {
@@ -75,6 +75,7 @@ func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Pro
 	})
 }
 
+// takeInto takes one snapshot or physical base into store p, on the timeline that placed names.
 func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOptions, placed binlog.Placement,
 	tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	manifests, errs := c.Repository.ListIn(ctx, p)
@@ -122,7 +123,8 @@ func parentIn(manifests []snapshot.Manifest) *snapshot.Manifest {
 	return nil
 }
 
-// wholeParent reads the whole manifest of a listed parent. Without one, as with the public key alone, the next snapshot is a full one.
+// wholeParent reads the full manifest of the parent snapshot. It returns nil if it cannot, as without the private key. The next snapshot
+// is then a full one.
 func (c *Runner) wholeParent(ctx context.Context, p snapshot.NamedStore, listed *snapshot.Manifest) *snapshot.Manifest {
 	if listed == nil || listed.Sealed() || c.Repository.Codec.OnlyEncrypts() {
 		return nil
@@ -135,7 +137,7 @@ func (c *Runner) wholeParent(ctx context.Context, p snapshot.NamedStore, listed 
 	return &m
 }
 
-// Tend implements Operations.
+// Tend implements Operations. It writes the timelines and the missing snapshots to a store, and removes expired backups.
 func (c *Runner) Tend(ctx context.Context, store string, chain binlog.Chain) error {
 	timelines, err := c.timelines(ctx, chain)
 	if err != nil {
@@ -154,7 +156,7 @@ func (c *Runner) Tend(ctx context.Context, store string, chain binlog.Chain) err
 	return errors.Join(err, c.sweep(ctx, p)) // a store that is full needs the sweep most
 }
 
-// fill brings to a store the snapshots that it lacks.
+// fill copies into a store the snapshots that only other stores have.
 func (c *Runner) fill(ctx context.Context, p snapshot.NamedStore) error {
 	store := &object.Observed{Store: p.Store}
 	defer c.noteBandwidth(p.Name, store)
@@ -164,7 +166,7 @@ func (c *Runner) fill(ctx context.Context, p snapshot.NamedStore) error {
 	})
 }
 
-// sweep removes what has expired, now and then.
+// sweep removes expired backups from a store, at most once every sweepEvery.
 func (c *Runner) sweep(ctx context.Context, p snapshot.NamedStore) error {
 	c.mu.Lock()
 	if c.swept == nil {
@@ -200,7 +202,7 @@ func (c *Runner) sweep(ctx context.Context, p snapshot.NamedStore) error {
 	return nil
 }
 
-// Refill implements Operations.
+// Refill implements Operations. It restores the newest backup into a server of the chain.
 func (c *Runner) Refill(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult, error) {
 	return c.Restore(ctx, c.Repository, order, tell)
 }

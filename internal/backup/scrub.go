@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// scrub looks for what was damaged in the stores.
+// scrub verifies the stored backups against their checksums, and records any damage in the history.
 func (s *Service) scrub(ctx context.Context) {
 	s.config.Logger.Info("scrub begun")
 	if err := s.config.Work.Scrub(ctx); err != nil && ctx.Err() == nil {
@@ -22,7 +22,7 @@ func (s *Service) scrub(ctx context.Context) {
 	}
 }
 
-// Scrub implements Operations.
+// Scrub implements Operations. It verifies the newest snapshots and the binary log in each store that is not slow.
 func (c *Runner) Scrub(ctx context.Context) error {
 	var failures []string
 	for _, p := range c.Repository.WithoutSlow(ctx).Places {
@@ -62,7 +62,7 @@ func (c *Runner) scrubSnapshots(ctx context.Context, p snapshot.NamedStore) []er
 	return errs
 }
 
-// damageOf returns the first damage of a listed snapshot, or "".
+// damageOf verifies a listed snapshot, and describes the first damage that it finds, or returns "".
 func (c *Runner) damageOf(ctx context.Context, p snapshot.NamedStore, m snapshot.Manifest) (string, error) {
 	if m.Sealed() {
 		c.Logger.Warn("the scrub cannot read the snapshot without the identity, and only compares its size", "store", p.Name, "id", m.ID)
@@ -79,7 +79,7 @@ func (c *Runner) damageOf(ctx context.Context, p snapshot.NamedStore, m snapshot
 	return "", err
 }
 
-// logScrubs is how far the scrubs of a store's binary log are.
+// logScrubs records how far the scrubs of one store's binary log have got.
 type logScrubs struct {
 	rounds uint64
 	last   map[uint64]uint64 // the number of the newest segment that was read, by timeline

@@ -88,7 +88,7 @@ type Leader interface {
 	Note(ctx context.Context, e wire.Event) error
 }
 
-// ErrRefused says that this service may not take the product's snapshots.
+// ErrRefused means that the leader does not allow this service to take the product's snapshots.
 var ErrRefused = errors.New("refused by the leading watcher")
 
 // ErrNotNow means that snapshots are held back for the moment, for example during a failover.
@@ -127,7 +127,7 @@ type TakeOptions struct {
 	DisabledEvents []string
 }
 
-// Survey is what the stores hold.
+// Survey describes the backups in all stores at one time: the newest snapshots, the last drill and the errors.
 type Survey struct {
 	// Newest is the newest sound snapshot in any store, nil without one. Damaged names a newer one that is not.
 	Newest  *snapshot.Manifest
@@ -176,7 +176,7 @@ func NewService(c ServiceConfig) *Service {
 	return s
 }
 
-// Run works until ctx ends.
+// Run runs all loops of the service until ctx ends.
 func (s *Service) Run(ctx context.Context) {
 	var raw [8]byte
 	_, _ = rand.Read(raw[:]) // never fails (documentation of crypto/rand)
@@ -205,7 +205,7 @@ func (s *Service) Run(ctx context.Context) {
 // once is the instance name of a process that takes a single snapshot.
 const once = "once"
 
-// Once takes one snapshot now and brings it to all stores.
+// Once takes one snapshot now and copies it to all stores.
 func (s *Service) Once(ctx context.Context) (snapshot.Manifest, error) {
 	s.surveyStores(ctx)
 	if s.config.Leader != nil {
@@ -229,7 +229,7 @@ func (s *Service) Once(ctx context.Context) (snapshot.Manifest, error) {
 	return m, s.tendAll(ctx)
 }
 
-// report tells the leader once a second how things are.
+// report sends the service's status to the leader once a second.
 func (s *Service) report(ctx context.Context, instance string) {
 	if s.config.Leader == nil {
 		return
@@ -254,8 +254,8 @@ func (s *Service) report(ctx context.Context, instance string) {
 	s.leave(ctx, instance)
 }
 
-// leave tells the leader that this service ends, so that a new one can start at once. It does not wait for the answer:
-// without it, the leader notices the silence later.
+// leave tells the leader that this service ends, so that a new one can start at once. It ignores a failure:
+// the leader then notices the silence later.
 func (s *Service) leave(ctx context.Context, instance string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
 	defer cancel()
@@ -299,8 +299,8 @@ func (s *Service) exchange(ctx context.Context, instance string) error {
 	return err
 }
 
-// yieldLocked says why a snapshot of that epoch is to be given up, empty when it is not. A
-// promotion may be over before the leader is heard again: the epoch tells of it.
+// yieldLocked returns why a running snapshot of that epoch must be cancelled, or "". A higher epoch reveals a promotion that ended
+// between two answers of the leader.
 func (s *Service) yieldLocked(epoch uint64) string {
 	if why := s.waitLocked(); why != "" || epoch == 0 || s.orders.Epoch <= epoch {
 		return why
@@ -308,18 +308,19 @@ func (s *Service) yieldLocked(epoch uint64) string {
 	return fmt.Sprintf("another server became the master meanwhile (epoch %d)", s.orders.Epoch)
 }
 
-// yielded is the cause of a snapshot or restore that was cancelled without being at fault.
+// yielded is the cause of a snapshot or restore that was cancelled for an outside reason, such as a failover.
 type yielded struct{ why string }
 
 func (y yielded) Error() string { return "it was cancelled: " + y.why }
 
-// wait says why no snapshot may run now, empty when one may.
+// wait returns why no snapshot may run now, or "" if one may.
 func (s *Service) wait() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.waitLocked()
 }
 
+// waitLocked returns why no snapshot may run now, or "". The caller holds s.mu.
 func (s *Service) waitLocked() string {
 	switch {
 	case s.refused != "":
@@ -330,7 +331,7 @@ func (s *Service) waitLocked() string {
 	return ""
 }
 
-// chain returns what the leader has said of the chain.
+// chain returns the state of the replication chain as the leader last reported it.
 func (s *Service) chain() binlog.Chain {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -392,7 +393,7 @@ func (s *Service) Report(now time.Time) wire.Report {
 	return r
 }
 
-// note keeps an event until the leader has it.
+// note queues a history event to be sent to the leader.
 func (s *Service) note(e wire.Event) {
 	e.Server = cmp.Or(e.Server, s.config.Server)
 	s.mu.Lock()

@@ -18,7 +18,7 @@ const (
 	probeLife = 5 * time.Second
 )
 
-// slowStores knows which stores are slow. None is slow while no store answers in time: all are waited for then.
+// slowStores caches which stores were slow at the last probe. If no store answers in time, none counts as slow, and all are waited for.
 type slowStores struct {
 	once   sync.Once
 	prompt *snapshot.Repository
@@ -29,8 +29,8 @@ type slowStores struct {
 	probing chan struct{} // closed when the running probe ends; nil without one
 }
 
-// prompt returns the repository for questions to all stores. In it a slow store fails like one that is down, so that it holds up no
-// other. Work for one store, and an unattended restore, use Repository and wait.
+// prompt returns the repository for queries to all stores. In it a slow store fails as if it were down, so that it delays no
+// other. Work on one store, and an unattended restore, use Runner.Repository and wait.
 func (c *Runner) prompt() *snapshot.Repository {
 	if len(c.Repository.Places) < 2 {
 		return c.Repository
@@ -64,7 +64,7 @@ func (c *Runner) isSlow(ctx context.Context, store string) bool {
 	return c.wasSlow(store)
 }
 
-// findSlow is the probe that isSlow has begun.
+// findSlow runs the probe that isSlow has started, and caches which stores are slow.
 func (c *Runner) findSlow(ctx context.Context) {
 	slow := c.Repository.SlowStores(ctx)
 	c.stores.mu.Lock()
@@ -73,14 +73,15 @@ func (c *Runner) findSlow(ctx context.Context) {
 	c.stores.slow, c.stores.probed, c.stores.probing = slow, time.Now(), nil
 }
 
-// wasSlow reports what the last probe found.
+// wasSlow reports whether the last probe found the store slow.
 func (c *Runner) wasSlow(store string) bool {
 	c.stores.mu.Lock()
 	defer c.stores.mu.Unlock()
 	return slices.Contains(c.stores.slow, store)
 }
 
-// untilSlow returns a context that ends with snapshot.ErrSlow when the store was slow at so many looks in a row, one each interval.
+// untilSlow returns a context that is cancelled with snapshot.ErrSlow once the store was slow at that many probes in a row, one
+// each interval.
 func (c *Runner) untilSlow(ctx context.Context, store string, interval time.Duration, looks int) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
@@ -95,13 +96,14 @@ func (c *Runner) untilSlow(ctx context.Context, store string, interval time.Dura
 	return ctx, func() { cancel(nil) }
 }
 
-// promptStore gives up the calls that list, read and write records while its store is slow.
+// promptStore wraps a store so that its calls, except uploads, fail with snapshot.ErrSlow while the store is slow.
 type promptStore struct {
 	object.Store
 	runner *Runner
 	name   string
 }
 
+// promptly runs one call to a store, and abandons it with snapshot.ErrSlow if the store is or becomes slow.
 func promptly[T any](ctx context.Context, s promptStore, call func(context.Context) (T, error)) (none T, err error) {
 	if s.runner.wasSlow(s.name) && s.runner.isSlow(ctx, s.name) {
 		return none, snapshot.ErrSlow

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// Survey implements Operations. What cannot be read is in the report of its store.
+// Survey implements Operations. It lists the backups in all stores. A read error goes into the report of its store.
 func (c *Runner) Survey(ctx context.Context) Survey {
 	now := time.Now()
 	s := Survey{At: now, Bases: map[string]*Base{}}
@@ -19,7 +19,7 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 	var held []snapshot.StoredSnapshot
 	var unread []error
 	newestIDs := map[string]string{}
-	var all []string           // in any place
+	var all []string           // in any store
 	var last snapshot.Manifest // sound or not
 	days := calendar{}
 	for _, p := range c.prompt().Places {
@@ -80,12 +80,14 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 	return s
 }
 
-// extents are the listings of the stores' binary logs. One takes hundreds of requests, so the shippers tell what was added since.
+// extents caches the listing of each store's binary log. A listing takes hundreds of requests, so the shippers report what was added
+// since.
 type extents struct {
 	mu     sync.Mutex
 	listed map[string]listedExtent // by store
 }
 
+// listedExtent is a cached listing of one store's binary log.
 type listedExtent struct {
 	binlog.Extent
 	at time.Time
@@ -94,7 +96,7 @@ type listedExtent struct {
 	known    int
 }
 
-// extentIn is binlog.ExtentIn. It lists a store again after a sweep, and when a timeline has begun.
+// extentIn is binlog.ExtentIn with a cache. It lists a store again after a sweep, and when a new timeline has begun.
 func (c *Runner) extentIn(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore,
 	line snapshot.Lineage) (binlog.Extent, error) {
 	timelines, err := r.TimelinesIn(ctx, p)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// tending looks after one store, after each snapshot and every minute.
+// tending copies missing snapshots to one store and prunes it, after each snapshot and every minute.
 func (s *Service) tending(ctx context.Context, store string) {
 	for failing := false; ctx.Err() == nil; {
 		err := s.config.Work.Tend(ctx, store, s.chain())
@@ -25,7 +25,7 @@ func (s *Service) tending(ctx context.Context, store string) {
 	}
 }
 
-// tendAll looks after all stores once, side by side.
+// tendAll copies missing snapshots to all stores and prunes them, once and in parallel.
 func (s *Service) tendAll(ctx context.Context) error {
 	errs := make([]error, len(s.config.Stores))
 	var wg sync.WaitGroup
@@ -40,7 +40,7 @@ func (s *Service) tendAll(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// wake has the stores tended now.
+// wake makes the maintenance loop of each store run now.
 func (s *Service) wake() {
 	for _, tend := range s.tend {
 		select {

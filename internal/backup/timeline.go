@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// placing is what a Runner knows of the timeline that its server is on.
+// placing is what a Runner knows about the timeline that its server is on.
 type placing struct {
 	turn sync.Mutex // one Place at a time
 
@@ -27,8 +27,8 @@ type placing struct {
 // errNewTimeline ends the shippers of a timeline that is no longer the current one.
 var errNewTimeline = errors.New("a new timeline has begun")
 
-// place returns the timeline that the server is on, and begins a new one if it is on none. Unless again is set, it trusts what
-// a running shipper proves.
+// place returns the timeline that the server is on, and starts a new one if the server continues none. Unless again is set, it
+// reuses the last result while a shipper runs, which proves that the history is unchanged.
 func (c *Runner) place(ctx context.Context, chain binlog.Chain, again bool) (binlog.Placement, error) {
 	if placed, proved := c.proved(ctx, chain); proved && !again {
 		return placed, nil
@@ -56,10 +56,10 @@ func (c *Runner) place(ctx context.Context, chain binlog.Chain, again bool) (bin
 	return placed, err
 }
 
-// provingTimeout bounds the look for timelines that another process has begun: a store that hangs must not hold up the others.
+// provingTimeout limits the search for timelines that another process has started: a store that hangs must not delay the others.
 const provingTimeout = 5 * time.Second
 
-// proved returns the last placement with the chain's latest promotions, if it still holds.
+// proved returns the server's last known timeline with the chain's latest promotions added, and whether that is still valid.
 func (c *Runner) proved(ctx context.Context, chain binlog.Chain) (binlog.Placement, bool) {
 	c.placing.mu.Lock()
 	placed, shipping := c.placing.last, len(c.placing.shippers) > 0
@@ -75,7 +75,7 @@ func (c *Runner) proved(ctx context.Context, chain binlog.Chain) (binlog.Placeme
 		all.Current().Number == placed.Timelines.Current().Number
 }
 
-// timelines returns what every store should know of timelines and promotions.
+// timelines returns the timelines and promotions that every store should record.
 func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Timelines, error) {
 	stored, err := c.prompt().Timelines(ctx)
 	if err != nil || len(chain.Noted(stored).Current().Cuts) == len(stored.Current().Cuts) && !chain.DoubtChanged(stored.Current()) {
@@ -96,8 +96,8 @@ func (c *Runner) enter(ctx context.Context, p snapshot.NamedStore, placed binlog
 	return placed.Timelines.Lineage(0)
 }
 
-// diverged returns what a point holds and its chain has lost. The leader knows which GTIDs were filled with empty transactions;
-// while it does not answer, the good snapshots of this epoch vouch for what they hold.
+// diverged returns the transactions of a snapshot that its chain lost in a promotion. GTIDs that the leader reports as filled with
+// empty transactions do not count. Nor do those in good snapshots of this epoch, which covers the time when the leader is down.
 func diverged(t snapshot.Timeline, epoch uint64, point snapshot.About, empty topology.GTIDSet,
 	before []snapshot.Manifest) topology.GTIDSet {
 	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: epoch, At: point.At, UUID: point.UUID}, point.GTIDs).Minus(empty)
@@ -109,7 +109,7 @@ func diverged(t snapshot.Timeline, epoch uint64, point snapshot.About, empty top
 	return lost
 }
 
-// Ship implements Operations.
+// Ship implements Operations. It ships the binary log to a store, and starts over when a new timeline begins.
 func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Chain, tell func(Shipped)) error {
 	for again := false; ; {
 		err := c.shipTimeline(ctx, c.Repository.Place(store), chain, again, tell)
@@ -121,6 +121,7 @@ func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Cha
 	}
 }
 
+// shipTimeline ships the binary log to store p until an error occurs or a new timeline begins.
 func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain func() binlog.Chain, again bool, tell func(Shipped)) error {
 	start, err := c.firstSnapshot(ctx, p)
 	if err != nil {
@@ -162,7 +163,7 @@ func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain 
 	return err
 }
 
-// noteShipper notes that a store's shipper runs, or with nil that it has ended. It reports whether its timeline is the current one.
+// noteShipper records that a store's shipper runs, or with a nil stop that it has ended. It reports whether t is the current timeline.
 func (c *Runner) noteShipper(store string, t snapshot.Timeline, stop context.CancelCauseFunc) bool {
 	c.placing.mu.Lock()
 	defer c.placing.mu.Unlock()
@@ -177,8 +178,8 @@ func (c *Runner) noteShipper(store string, t snapshot.Timeline, stop context.Can
 	return current
 }
 
-// firstSnapshot lists the snapshots of a store. One that has neither any nor a binary log is
-// waited for: the log must begin where the first snapshot ends, and that may be on its way.
+// firstSnapshot lists the snapshots of a store. It waits while the store has neither a snapshot nor a binary log, because the log
+// must begin where the first snapshot ends.
 func (c *Runner) firstSnapshot(ctx context.Context, p snapshot.NamedStore) ([]snapshot.Manifest, error) {
 	for {
 		manifests, errs := c.Repository.ListIn(ctx, p)

@@ -37,7 +37,7 @@ func VerifySnapshot(ctx context.Context, repository *snapshot.Repository, p snap
 	return report, err
 }
 
-// LogReport says what was found of the binary log in one store.
+// LogReport is the result of verifying the binary log in one store.
 type LogReport struct {
 	binlog.Scrubbed
 	// Refusal says why a restore from this store alone would be refused, nil if it would not.

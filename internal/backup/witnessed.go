@@ -12,16 +12,17 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// witnessedSource is a snapshot.Source whose points are held against the master.
+// witnessedSource is a snapshot.Source that compares the server with its master, to find stale data and errant transactions.
 type witnessedSource struct {
 	snapshot.Source
 	// log is witnessed, and before are the snapshots of the timeline, the oldest first.
 	log    binlog.Log
 	before []snapshot.Manifest
-	// seen is the server at the last look.
+	// seen is the server at the last probe.
 	seen binlog.State
 }
 
+// witnessed wraps the Runner's source so that it is compared with the master. before are the timeline's snapshots.
 func (c *Runner) witnessed(t TakeOptions, before []snapshot.Manifest) *witnessedSource {
 	chain := t.Latest
 	if chain == nil {
@@ -46,7 +47,7 @@ func (s *witnessedSource) Open(ctx context.Context, workers int) (snapshot.Point
 // slightlyStale is the age up to which data counts as current although the server cannot prove that.
 const slightlyStale = 2 * time.Second
 
-// staleness says how old a point is by the master's time; nil if it is current.
+// staleness returns how far a snapshot's data is behind the master, or nil if it is current.
 func (s *witnessedSource) staleness(ctx context.Context, about snapshot.About) (*snapshot.Staleness, error) {
 	server, err := s.log.State(ctx)
 	if s.seen = server; err != nil || server.Behind == "" && about.Stale == nil {
@@ -76,7 +77,8 @@ func (s *witnessedSource) staleness(ctx context.Context, about snapshot.About) (
 	return &stale, nil
 }
 
-// errantIn returns the transactions of a point that no master has. The point of a physical base is not opened here, so it looks again.
+// errantIn returns the transactions of a snapshot that no master has. For a physical base, which does not call Open, it probes the
+// server again.
 func (s *witnessedSource) errantIn(ctx context.Context, point snapshot.About, physical bool) topology.GTIDSet {
 	if physical {
 		server, err := s.log.State(ctx)
@@ -90,7 +92,8 @@ func (s *witnessedSource) errantIn(ctx context.Context, point snapshot.About, ph
 	return s.seen.Errant.Common(point.GTIDs)
 }
 
-// roleAt returns the server's role at a point. The last look was later: a replica that has since committed as the master has none.
+// roleAt returns the server's replication role when the snapshot was taken. The last probe came later, so the role is "" for a replica
+// that has committed as the master since.
 func (s *witnessedSource) roleAt(point snapshot.About) snapshot.Role {
 	if s.seen.Role == snapshot.RoleReplica && !point.GTIDs.Contains(s.seen.Executed.OfServer(point.UUID).Minus(s.seen.Local)) {
 		return ""
@@ -98,6 +101,7 @@ func (s *witnessedSource) roleAt(point snapshot.About) snapshot.Role {
 	return s.seen.Role
 }
 
+// witnessedPoint is a snapshot.Point that also reports how far its data is behind the master.
 type witnessedPoint struct {
 	snapshot.Point
 	stale *snapshot.Staleness

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Apply replicates a command and returns what the leader's machine made of it, once a majority has it on disk.
+// Apply replicates a command, and returns the state machine's result once a majority has the command on disk.
 //
 // Errors: the machine's own, when it refused the command; ErrNotLeader, ErrNoQuorum and ErrClosed, when the
 // command certainly took no effect; ErrUnknownOutcome, when that is not known. A context without deadline gets
@@ -28,8 +28,8 @@ func (n *Node) Apply(ctx context.Context, command []byte) (any, error) {
 	return future.Response(), nil
 }
 
-// Barrier returns when every command that was committed before the call has been applied here. It works on the
-// leader only, and proves that it led after the call; its errors are ErrNotLeader, ErrNoQuorum and ErrClosed.
+// Barrier waits until every command committed before the call is applied here, which also proves that this node still led after the call.
+// Its errors are ErrNotLeader, ErrNoQuorum and ErrClosed.
 func (n *Node) Barrier(ctx context.Context) error {
 	if err := n.leads(ctx); err != nil {
 		return err
@@ -38,9 +38,8 @@ func (n *Node) Barrier(ctx context.Context) error {
 	return n.explainRead(err)
 }
 
-// VerifyLeader asks a majority whether this node still leads. Its errors are those of Barrier. Raft counts an
-// answer that was under way before the question, so a node that was stopped and goes on may be told of the time
-// before: where that matters, Barrier is the proof, for its entry is committed now or not at all.
+// VerifyLeader asks a majority whether this node still leads. Its errors are those of Barrier. Raft also counts replies that were already
+// in flight, so a node that was frozen may get an outdated yes. Use Barrier where that matters.
 func (n *Node) VerifyLeader(ctx context.Context) error {
 	if err := n.leads(ctx); err != nil {
 		return err
@@ -49,7 +48,7 @@ func (n *Node) VerifyLeader(ctx context.Context) error {
 	return n.explainRead(err)
 }
 
-// leads refuses early what cannot work, so that the refusal is a certain one.
+// leads returns an error if this node is closing, not the leader or hung. Failing this early guarantees that nothing took effect.
 func (n *Node) leads(ctx context.Context) error {
 	if n.closing.Load() {
 		return ErrClosed
@@ -66,7 +65,7 @@ func (n *Node) leads(ctx context.Context) error {
 	return nil
 }
 
-// elsewhere names the watcher to ask instead, or says that there is none.
+// elsewhere returns a NotLeaderError that names the leader, or ErrNoQuorum if none is known.
 func (n *Node) elsewhere() error {
 	if id, addr := n.Leader(); id != "" && id != n.cfg.ID {
 		return &NotLeaderError{ID: id, Addr: addr}
@@ -74,13 +73,12 @@ func (n *Node) elsewhere() error {
 	return fmt.Errorf("%w: no leader is known", ErrNoQuorum)
 }
 
-// errGaveUp says that the caller's time was up while raft was still at work.
+// errGaveUp means that the caller stopped waiting while Raft was still processing the request.
 var errGaveUp = errors.New("no answer in time")
 
-// await starts a request and waits for its future no longer than ctx allows. start is told how long the request
-// may wait in raft's queue: half of the time there is, so that a request that never left the queue is answered
-// for certain while the caller still listens. The waiting goroutine ends when raft answers. Raft never answers a
-// command that still waits for the machine at shutdown: that goroutine ends with the process.
+// await starts a Raft request and waits for its future until ctx ends. start gets half of the time as its queue timeout, so that a
+// request that never left the queue fails for certain while the caller still waits. Raft never answers a command that awaits the state
+// machine at shutdown: its goroutine ends with the process.
 func await[F raft.Future](ctx context.Context, n *Node, start func(queue time.Duration) F) (F, error) {
 	limit := n.timing.RPC
 	if deadline, ok := ctx.Deadline(); ok {
@@ -117,7 +115,8 @@ func await[F raft.Future](ctx context.Context, n *Node, start func(queue time.Du
 	}
 }
 
-// explain sorts raft's errors of a command by the one thing that matters: can it have taken effect?
+// explain converts Raft's error for a command by whether it can have taken effect: ErrUnknownOutcome if so, else ErrNotLeader
+// or ErrNoQuorum.
 func (n *Node) explain(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader):
@@ -133,7 +132,7 @@ func (n *Node) explain(err error) error {
 	}
 }
 
-// explainRead does the same for requests that change nothing, whose outcome is therefore never unknown.
+// explainRead converts Raft's error for a request that changes nothing to ErrClosed, ErrNotLeader or ErrNoQuorum.
 func (n *Node) explainRead(err error) error {
 	switch {
 	case err == nil:

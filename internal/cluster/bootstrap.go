@@ -15,7 +15,7 @@ import (
 // it would use an old membership and vote as if nothing had been committed. Therefore:
 //   - a node that has state ignores the flag;
 //   - a node without the flag never creates anything: it waits until a leader reaches it, and does not vote
-//     before it has caught up (see guard);
+//     before it has caught up (see guardedTransport);
 //   - a node with the flag first asks the other founders. If one of them has been through an election, the
 //     cluster exists, and the node joins it as if it had no flag.
 //
@@ -51,8 +51,8 @@ func (n *Node) bootstrap(conf *raft.Config) error {
 	return s.setJoining(true)
 }
 
-// Found does at a running node what Config.Bootstrap does at the start, with the same care. It does nothing at a node that has
-// state, or when another founder knows of an election.
+// Found bootstraps the cluster from a running node, with the same checks as Config.Bootstrap. It does nothing at a node that has state,
+// and fails if another founding member has seen an election.
 func (n *Node) Found() error {
 	if err := n.cfg.checkFounders(); err != nil {
 		return err
@@ -72,9 +72,8 @@ func (n *Node) Found() error {
 	return n.store.setJoining(false)
 }
 
-// founded asks the other founders whether the cluster has had an election. It returns the ID of one that says so, or "".
-// The question is a pre-vote with term zero, which no node can grant: it changes nothing at the other node, and the
-// answer has that node's term. Bootstrapping sets term 1, the first election term 2.
+// founded returns the ID of a founding member that has seen an election, or "". It sends a pre-vote with term zero, which changes
+// nothing and returns the peer's term. Bootstrapping sets term 1, and the first election term 2.
 func (n *Node) founded() string {
 	var (
 		mu  sync.Mutex

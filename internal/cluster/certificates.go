@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// recheckEvery is how often Config.Check is asked again about the open connections.
+// recheckEvery is how often the certificates of open connections are checked again with Config.Check.
 const recheckEvery = time.Second
 
 // PeerCertificates returns the certificate that each other member showed when this node last called it, by ID.
@@ -28,8 +28,8 @@ func (n *Node) PeerCertificates() map[string]pki.Identity {
 	return out
 }
 
-// accept checks the certificate of a connection whose handshake is done, and has it checked again while the connection is open.
-// dialled is the address that this node called, or "".
+// accept checks the peer's certificate after the TLS handshake, and registers the connection for rechecks. dialled is the address that
+// this node called, or "".
 func (s *stream) accept(conn *tls.Conn, dialled string) error {
 	state := conn.ConnectionState()
 	if err := s.check(&state); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/capacity"
 )
 
-// probeSize is about what the database needs for one small entry.
+// probeSize is the size of the disk probe's write: about what the database needs for one small entry.
 const probeSize = 32 << 10
 
 // Space returns the space of the data directory's file system at the last disk probe. It is zero while it is unknown.
@@ -19,8 +19,8 @@ func (n *Node) Space() capacity.Space {
 	return n.space
 }
 
-// probeDisk writes and syncs a file now and then. An idle node writes nothing else, and would learn that its disk is full or
-// hangs only from the command that it needs most.
+// probeDisk periodically writes and syncs a file. An idle node would otherwise find a full or hanging disk only when it most needs to
+// write.
 func (n *Node) probeDisk() {
 	if n.store.inMemory {
 		return
@@ -50,7 +50,8 @@ func (n *Node) probeDisk() {
 	}
 }
 
-// touchDisk leaves the probe's file empty. Blocks that a file has can be written again on a full disk.
+// touchDisk writes, syncs and truncates the probe file, and returns the disk's space. Without truncation, rewrites would succeed on a
+// full disk.
 func (n *Node) touchDisk() (capacity.Space, error) {
 	defer n.stalls.Start("syncing the disk probe")()
 	space, _ := capacity.SpaceOf(n.cfg.Dir) // what is wrong with the directory, the write says

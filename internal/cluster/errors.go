@@ -12,8 +12,8 @@ var (
 	// ErrNoQuorum says that no node can accept the command now. Nothing was changed.
 	ErrNoQuorum = errors.New("no majority of the watchers can be reached")
 
-	// ErrUnknownOutcome says that the command was handed to the log and that it is not known what became of
-	// it: it may have been applied, it may still be, it may never be. Ask the current leader after a Barrier.
+	// ErrUnknownOutcome means that the command reached the log, and may or may not be applied, now or later. Ask the current leader after
+	// a Barrier.
 	ErrUnknownOutcome = errors.New("it is not known whether the command took effect")
 
 	// ErrLostLeadership is the cause of a term context's end.
@@ -27,7 +27,7 @@ var (
 	ErrClosed = errors.New("this watcher is stopping")
 )
 
-// NotLeaderError is an ErrNotLeader that knows where the leader is.
+// NotLeaderError is an ErrNotLeader with the leader's ID and address.
 type NotLeaderError struct{ ID, Addr string }
 
 func (e *NotLeaderError) Error() string {

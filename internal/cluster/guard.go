@@ -8,10 +8,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// errNoVote is the answer to a request for a vote that this node must not give.
+// errNoVote is the reply to a vote request while this node has not caught up and must not vote.
 var errNoVote = errors.New("this watcher has no state of its own yet and does not vote")
 
-// guard stands between the network and raft and keeps a node that lost its disk from voting.
+// guard wraps Raft's transport, and keeps a node that lost its disk from voting.
 //
 // Raft relies on each voter to remember its log and its votes. A node that returns empty under its old ID has lost both.
 // With its vote, a follower that never saw a committed entry could become leader, and the entry would be lost. So a node
@@ -41,8 +41,8 @@ func newGuard(inner raft.Transport) *guard {
 	return g
 }
 
-// openTo ends the silence that every start begins with, unless the node is still joining; then joined is called
-// when it has caught up. yields, nil for none, says which pre-votes are given though raft still knows a leader.
+// openTo connects the started Raft instance and enables voting, unless joining is set; then joined is called once the node has caught
+// up. yields, if not nil, decides which pre-votes are granted although Raft still knows a leader.
 func (g *guard) openTo(r *raft.Raft, joining bool, joined func(), yields func(*raft.RequestPreVoteRequest) bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -50,7 +50,7 @@ func (g *guard) openTo(r *raft.Raft, joining bool, joined func(), yields func(*r
 	g.silent, g.joined, g.yields = joining, joined, yields
 }
 
-// vote ends the silence of a node that founded the cluster while it ran.
+// vote lets a node vote that has bootstrapped the cluster while running.
 func (g *guard) vote() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -81,7 +81,7 @@ func (g *guard) forward() {
 	}
 }
 
-// pass waits until raft's main loop takes a request.
+// pass hands an RPC to Raft's main loop, and blocks until that takes it.
 func (g *guard) pass(rpc raft.RPC) {
 	select {
 	case g.consumer <- rpc:
@@ -90,13 +90,13 @@ func (g *guard) pass(rpc raft.RPC) {
 	}
 }
 
-// ask returns when raft's main loop has answered, or when the guard is closed. The question is a heartbeat from a
-// leader of term zero, which raft declines without a look at anything else; raft's term must be above that.
+// ask blocks until Raft's main loop answers or the transport is closed. It sends a heartbeat of term zero, which Raft rejects
+// without side effects if its own term is higher.
 func (g *guard) ask() {
 	g.tell(&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
 }
 
-// stand has raft stand for election at once, as when a leader hands over to this node.
+// stand makes Raft start an election at once, as in a leadership transfer to this node.
 func (g *guard) stand() {
 	g.tell(&raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
 }
@@ -114,7 +114,7 @@ func (g *guard) tell(command any) {
 	}
 }
 
-// answers deals with what raft must not see.
+// answers answers the vote requests that Raft must not see, and reports whether it did. It enables voting once the node has caught up.
 func (g *guard) answers(rpc raft.RPC) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -139,8 +139,7 @@ func (g *guard) answers(rpc raft.RPC) bool {
 	return false
 }
 
-// votesEarly gives a pre-vote that raft would refuse, because it has not missed its dead leader yet. What is not given
-// here, raft answers.
+// votesEarly grants a pre-vote that Raft would refuse because its dead leader has not timed out yet, and reports whether it did.
 func (g *guard) votesEarly(rpc raft.RPC) bool {
 	cmd, ok := rpc.Command.(*raft.RequestPreVoteRequest)
 	if !ok || g.yields == nil || !g.yields(cmd) {

@@ -6,9 +6,8 @@ import "github.com/hashicorp/raft"
 // that an old leader can log an entry in its successor's term (hashicorp/raft, issue 695).
 func (g *guard) SetHeartbeatHandler(func(raft.RPC)) { g.Transport.SetHeartbeatHandler(g.heartbeat) }
 
-// heartbeat leaves every change of state to raft's main loop. That loop waits for the disk, and a leader that has no answer
-// for a lease steps down. So a follower answers at once if the heartbeat is of its own term. The answer is true: raft raises
-// its term before it gives a vote.
+// heartbeat answers a heartbeat of the follower's own term at once, and leaves every state change to Raft's main loop. That loop may
+// wait for the disk, and a leader without answers steps down. The answer is true, because Raft raises its term before it votes.
 func (g *guard) heartbeat(rpc raft.RPC) {
 	beat, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := g.raft.Load()

@@ -7,13 +7,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// quiet passes raft's log on with its routine at debug: elections, unreachable peers and refused votes are
-// ordinary there, come many times a second while a peer is down, and are told once per change by observe.
+// quiet lowers Raft's routine log messages to debug level. Elections, unreachable peers and refused votes repeat many times a second
+// while a peer is down; the node logs each change once instead.
 type quiet struct{ hclog.Logger }
 
 func quieter(log hclog.Logger) hclog.Logger { return quiet{log.Named("raft")} }
 
-// routine are the messages that raft logs as errors while a peer is merely unreachable.
+// routine lists the messages that Raft logs as errors when a peer is only unreachable.
 var routine = map[string]bool{
 	"failed to heartbeat to":                    true,
 	"failed to appendEntries to":                true,

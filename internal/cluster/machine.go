@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/stall"
 )
 
-// machine is the caller's Machine as raft wants it. It decides nothing.
+// machine adapts the caller's Machine to raft.FSM, and reports each call to the stall detector.
 type machine struct {
 	inner  Machine
 	stalls *stall.Detector
@@ -42,7 +42,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	return nil
 }
 
-// image is a snapshot that waits to be written.
+// image is an encoded state that waits to be written as a Raft snapshot.
 type image []byte
 
 func (i image) Persist(sink raft.SnapshotSink) error {

@@ -22,9 +22,8 @@ func (n *Node) Peers() []Peer {
 	return peers
 }
 
-// Join makes a watcher that runs without state a voting member, or changes a member's address. It works on the
-// leader only and first sees whether a watcher answers at the address: an unreachable voter costs a cluster of
-// three its spare. Errors as for Apply; asking twice is harmless.
+// Join adds a running, empty watcher as a voter, or changes a member's address. It works only on the leader, and first checks that the
+// address answers: an unreachable voter uses up a three-node cluster's fault tolerance. It is idempotent; errors are as for Apply.
 func (n *Node) Join(ctx context.Context, id, addr string) error {
 	if id == "" || addr == "" {
 		return errors.New("join: an id and an address are needed")

@@ -47,7 +47,7 @@ type Peer struct {
 	Voter bool   // set in what is reported; a peer in Config.Peers is always a voter
 }
 
-// Config says how a node is opened.
+// Config has the settings of a Node.
 type Config struct {
 	ID        string // unique for all time: a watcher that lost its disk comes back by Remove and Join
 	Bind      string // host:port to listen on
@@ -79,7 +79,7 @@ type Config struct {
 	testing seams
 }
 
-// seams are where a test of this package puts its own parts.
+// seams lets this package's tests replace the listener, the transport and the storage.
 type seams struct {
 	listener  net.Listener
 	transport raft.Transport
@@ -87,7 +87,7 @@ type seams struct {
 	inMemory  bool
 }
 
-// Node is one watcher's part of the cluster. Its methods may be called by any goroutine.
+// Node is one watcher's Raft node. It is safe for concurrent use.
 type Node struct {
 	cfg       Config
 	timing    Timing
@@ -238,8 +238,8 @@ func (n *Node) startRaft(m Machine) error {
 	})
 }
 
-// compareAddress warns when a watcher has moved: the others use the address in the cluster's configuration, not the one
-// in this node's file.
+// compareAddress warns if this node's configured address differs from the one in the Raft configuration, which the other members
+// use.
 func (n *Node) compareAddress() {
 	own := string(n.transport.LocalAddr())
 	if p, ok := n.peer(n.cfg.ID); ok && p.Addr != own {
@@ -248,7 +248,7 @@ func (n *Node) compareAddress() {
 	}
 }
 
-// joined gives the node its vote for good.
+// joined removes the on-disk joining mark once the node has caught up, so that it also votes after a restart.
 func (n *Node) joined() {
 	if err := n.store.setJoining(false); err != nil {
 		n.log.Error("mark of a joining watcher not removed", "dir", n.cfg.Dir, "error", err)
@@ -257,7 +257,7 @@ func (n *Node) joined() {
 	n.log.Info("watcher caught up and votes", "id", n.cfg.ID)
 }
 
-// raftLeads tells whether raft takes this node for the leader, current or not.
+// raftLeads reports whether Raft considers this node the leader, even if it has not yet applied earlier leaders' entries.
 func (n *Node) raftLeads() bool { return n.raft.State() == raft.Leader }
 
 // Close stops the node. A leader first hands over to another voter, waiting for two election timeouts at most,
@@ -294,7 +294,7 @@ func (n *Node) stop() error {
 	}
 }
 
-// abandon undoes a half-done Open.
+// abandon releases whatever a failed Open had started.
 func (n *Node) abandon() {
 	if n.raft != nil {
 		stopped := n.raft.Shutdown()

@@ -13,7 +13,7 @@ type lastAppend struct {
 	err error
 }
 
-// note keeps err and returns it.
+// note stores err as the result of the latest log append, and returns it.
 func (a *lastAppend) note(err error) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -29,8 +29,8 @@ func (a *lastAppend) last() error {
 	return a.err
 }
 
-// refusals are the appends that followers refused to this node, and have not made up for. They show a full disk also at a
-// watcher of an earlier release, which does not report it.
+// refusals tracks the log appends that followers have rejected and not yet stored. It reveals a full disk even at an older watcher
+// that does not report one.
 type refusals struct {
 	mu sync.Mutex
 	by map[raft.ServerID]refusal
@@ -63,7 +63,7 @@ func (r *refusals) note(id raft.ServerID, args *raft.AppendEntriesRequest, resp 
 	}
 }
 
-// refusedBy reports whether a member refuses the entries of this node's present leadership.
+// refusedBy reports whether the member fails to store the entries that this node sends in its current term.
 func (n *Node) refusedBy(id string) bool {
 	r := &n.transport.refusals
 	r.mu.Lock()

@@ -37,7 +37,7 @@ type PeerStatus struct {
 	Refuses bool `json:"refuses"`
 }
 
-// Status returns what this node knows. It sends no request and takes no time.
+// Status returns this node's view of the cluster, from memory and without blocking.
 func (n *Node) Status() Status {
 	state := n.raft.State()
 	s := Status{

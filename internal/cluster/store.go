@@ -26,14 +26,13 @@ const (
 	// and one with the config of 1,000 products has 1.5 MB.
 	keepEntries = 8
 
-	// remedy is the advice for a directory that cannot be used. A watcher's state is a copy of what the
-	// other two hold, so the safe way is always to start it empty and let them fill it.
+	// remedy is the advice for an unusable data directory. The other watchers hold the same state, so starting empty is always
+	// safe.
 	remedy = "stop this watcher, move its data directory away and start it without bootstrap: it is filled again by the others, " +
 		"as long as two of them are up"
 )
 
-// store is what a node keeps on disk: the log and the votes in a bbolt database that is synced at every write, the
-// snapshots next to it, and the mark of a node that has not caught up yet.
+// store is a node's on-disk state: the Raft log and votes in a bbolt database that syncs every write, the snapshots, and the joining mark.
 type store struct {
 	dir, path string
 	bolt      *raftboltdb.BoltStore // nil when a test keeps all in memory
@@ -99,8 +98,8 @@ func (s *store) close() error {
 	return s.bolt.Close()
 }
 
-// joining tells whether this node started empty and has not caught up since. It is kept in a file, because a
-// restart halfway must not give the vote back.
+// joining reports whether this node started empty and has not caught up yet. A file records that, so that a restart does not restore its
+// vote.
 func (s *store) joining() bool {
 	if s.inMemory {
 		return false
@@ -134,8 +133,8 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// onCorruption turns the panics and memory faults with which a damaged database answers into an error. The
-// database is a mapped file: a cut-off one faults where a page should be.
+// onCorruption runs do, and turns the panics and memory faults of a damaged database into an error. The file is memory-mapped, so a
+// truncated one faults.
 func onCorruption(path string, do func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -172,9 +171,8 @@ func (l timedLogs) DeleteRange(low, high uint64) error {
 	return l.LogStore.DeleteRange(low, high)
 }
 
-// timedStable lets the stall detector see every write of a term or vote, and waits out a full disk: raft panics when
-// it cannot store its term, and a watcher that is restarted in a loop is of less use than one that waits, does
-// not stand for election and says that it hangs. Other errors mean a broken disk; they are raft's to die of.
+// timedStable reports each write of a term or vote to the stall detector, and retries while the disk is full. Raft panics if it
+// cannot store its term; waiting and reporting a hang is better than a restart loop. Other errors mean a broken disk, and reach Raft.
 type timedStable struct {
 	raft.StableStore
 	stalls *stall.Detector

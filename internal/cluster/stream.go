@@ -24,9 +24,8 @@ var (
 	errClosed = errors.New("the Raft listener is closed")
 )
 
-// stream carries raft's connections over mutual TLS between watchers. It knows every connection, so that it can cut all
-// of them at once. This is necessary because raft sends heartbeats from goroutines of their own while its main loop
-// waits for a hanging disk: such a leader would stay in office indefinitely.
+// stream carries Raft's connections over mutual TLS, and tracks them so that it can cut all at once. Raft keeps sending heartbeats
+// while its main loop waits for a hanging disk, so such a leader would otherwise never be replaced.
 type stream struct {
 	listener       net.Listener
 	advertise      address
@@ -43,14 +42,14 @@ type stream struct {
 	isCut    bool
 	contact  map[string]time.Time              // peer address → when it last answered us
 	shown    map[string]pki.Identity           // peer address → the certificate that it showed last
-	accepted map[net.Conn]*tls.ConnectionState // those that recheck looks at
+	accepted map[net.Conn]*tls.ConnectionState // those that recheckCertificates checks
 
 	closeOnce sync.Once
 	closed    chan struct{}
 	workers   sync.WaitGroup
 }
 
-// address is a host:port that may hold a name: the peers resolve it whenever they dial.
+// address is a net.Addr that may hold a host name, which peers resolve each time they dial.
 type address string
 
 func (address) Network() string  { return "tcp" }
@@ -99,8 +98,7 @@ func listen(cfg Config, log hclog.Logger) (*stream, error) {
 	return s, nil
 }
 
-// welcome lets each caller prove itself in a goroutine of its own: one that says nothing must not keep the
-// others waiting.
+// welcome accepts connections, and runs each TLS handshake in its own goroutine so that a silent caller blocks no other.
 func (s *stream) welcome() {
 	for {
 		raw, err := s.listener.Accept()
@@ -198,10 +196,10 @@ func (s *stream) Close() error {
 	return err
 }
 
-// Addr implements net.Listener: the address that the peers are told.
+// Addr implements net.Listener. It returns the address that is advertised to the peers.
 func (s *stream) Addr() net.Addr { return s.advertise }
 
-// cut ends every connection and allows no new one until mend.
+// cut closes every connection, and refuses new ones until allowConnections.
 func (s *stream) cut() {
 	s.mu.Lock()
 	s.isCut = true
@@ -233,7 +231,7 @@ func (s *stream) lastContact(addr string) time.Time {
 	return s.contact[addr]
 }
 
-// track notes a connection, and who called once that is known. It is false when none is allowed.
+// track registers a connection and, once known, the calling watcher's name. It returns false while connections are refused.
 func (s *stream) track(conn net.Conn, caller string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -261,8 +259,8 @@ func (s *stream) release(conn net.Conn) {
 	}
 }
 
-// lost says whether a watcher had connections to this one and has none any more. A watcher whose certificate bears
-// another name than its ID is never lost.
+// lost reports whether a watcher had connections to this one and has none left. It is never true if its certificate's name is
+// not its ID.
 func (s *stream) lost(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -285,7 +283,7 @@ func closeNow(conn net.Conn) {
 	conn.Close()
 }
 
-// peerConn is a connection that the stream knows.
+// peerConn is a tracked connection to another watcher. It records when a dialled peer last sent data.
 type peerConn struct {
 	net.Conn
 	stream  *stream

@@ -29,16 +29,15 @@ func (n *Node) stuckAt() string {
 	return n.stuck
 }
 
-// hung returns a channel that is closed as long as something hangs here, and otherwise when it begins to.
+// hung returns a channel that is closed when this node's disk, state machine or Raft loop hangs, or already is if it hangs now.
 func (n *Node) hung() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.stuckCh
 }
 
-// LetGo ends this node's part in the cluster for good, for a process that is about to end itself. The term ends at once.
-// Another voter can take the leadership within two election timeouts; then every connection is cut. LetGo never waits
-// for the disk.
+// LetGo takes this node out of service before its process exits. It ends the term at once, gives another voter two election timeouts to
+// take the leadership, and cuts all connections. It never waits for the disk.
 func (n *Node) LetGo() {
 	n.closing.Store(true)
 	n.endTerm(ErrStuck)
@@ -51,10 +50,9 @@ func (n *Node) LetGo() {
 }
 
 const (
-	// mainLoop is a question to raft's main loop. It waits whenever the loop does, so it names nothing that
-	// has another cause.
+	// mainLoop is the stall detector's name for a ping of Raft's main loop. It is reported only if no other operation explains the wait.
 	mainLoop = "raft's main loop"
-	// diskFull is what a restart does not cure.
+	// diskFull is the stall detector's name for waiting on a full disk, which a restart does not cure.
 	diskFull = "waiting for room on the full disk"
 )
 
@@ -148,8 +146,8 @@ func (n *Node) comeBack(from string) {
 	}
 }
 
-// probeLoop asks raft's main loop for a sign of life now and then. It may hang where the stall detector sees nothing: in a
-// snapshot that a lost peer never finished sending, for one.
+// probeLoop periodically pings Raft's main loop, which can hang unseen by the stall detector, as in a snapshot that a lost peer never
+// finished sending.
 func (n *Node) probeLoop() {
 	tick := time.NewTicker(n.timing.DiskProbe)
 	defer tick.Stop()

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// term is one unbroken leadership of this node.
+// term is one uninterrupted period in which this node leads.
 type term struct {
 	ctx     context.Context
 	end     context.CancelCauseFunc
@@ -50,7 +50,7 @@ func (n *Node) AwaitTerm(ctx context.Context) (context.Context, error) {
 	}
 }
 
-// IsLeader tells whether Term would return a context.
+// IsLeader reports whether this node leads and has applied everything that earlier leaders committed.
 func (n *Node) IsLeader() bool {
 	_, ok := n.Term()
 	return ok
@@ -69,8 +69,8 @@ func (n *Node) HearsLeader() bool {
 	return n.IsLeader() || id != "" && time.Since(n.raft.LastContact()) < n.timing.Heartbeat/2
 }
 
-// watchLeadership turns raft's notices into terms. Raft waits for each notice to be taken, hence nothing here
-// may wait for raft.
+// watchLeadership begins and ends terms as Raft reports leadership changes. Raft blocks until each report is read, so this must never wait
+// for Raft.
 func (n *Node) watchLeadership() {
 	for {
 		select {
@@ -101,7 +101,7 @@ func (n *Node) beginTerm() {
 	n.workers.Go(func() { n.catchUp(t) })
 }
 
-// catchUp makes a term current once a barrier has passed.
+// catchUp waits until a new leader has applied all earlier entries, then makes its term visible to Term and AwaitTerm.
 func (n *Node) catchUp(t *term) {
 	for t.ctx.Err() == nil {
 		err := n.Barrier(t.ctx)

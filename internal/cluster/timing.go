@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Timing holds the clocks of a node. A zero field takes its default.
+// Timing holds a node's Raft timeouts and snapshot thresholds. A zero field takes its default.
 //
 // The defaults are a compromise between two promises. The first is that a master that dies together with the leading
 // watcher is replaced within 6 s (p99), detection and promotion included; the cluster may take about 2 s of that. A

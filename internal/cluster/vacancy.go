@@ -12,15 +12,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// watchLeader has a leader whose process died replaced at once.
+// watchLeader starts an election at once when the leader's process has provably died.
 //
-// Raft waits for a heartbeat timeout, because silence proves nothing. The end of a process is proved by its host: it
-// ended all connections of the process, and it refuses new ones. A leader that is slow, frozen or cut off refuses
-// nothing, and is waited for as ever.
+// Raft waits for a heartbeat timeout, because silence proves nothing. A dead process is proved by its host, which closes all its
+// connections and refuses new ones. A slow, frozen or partitioned leader refuses nothing, and gets the usual timeout.
 //
-// One watcher's proof is not enough, for a firewall can refuse in a host's name. So a watcher asks all others first
-// whether they have it too, and stands for election only when a majority has. Nothing is changed by a question that is
-// refused. Each watcher yields to those that are ahead of it alone, so two never stand in step.
+// One watcher's proof is not enough, because a firewall can refuse connections too. So a watcher first asks for pre-votes, and stands only
+// if a majority has the same proof. A refused pre-vote changes nothing. Each watcher yields only to those that rank ahead of it, so two
+// never stand at once.
 func (n *Node) watchLeader() {
 	for {
 		select {
@@ -39,11 +38,10 @@ func (n *Node) watchLeader() {
 	}
 }
 
-// vacancyEvery is the time between two tries to replace a leader that has no connection to this node. They end with
-// raft's own timeout at the latest.
+// vacancyEvery is the time between two tries to replace a disconnected leader. Raft's own timeout ends them at the latest.
 const vacancyEvery = 20 * time.Millisecond
 
-// succeed looks for the proof and tries to be elected. It reports whether the next try makes sense.
+// succeed starts an election if the leader's process is provably dead and a majority agrees. It reports whether to try again.
 func (n *Node) succeed() (again bool) {
 	leader, addr := n.Leader()
 	if leader == "" || leader == n.cfg.ID || !n.stream.lost(leader) || n.closing.Load() || n.stuckAt() != "" || n.transport.isSilent() {
@@ -63,8 +61,8 @@ func (n *Node) succeed() (again bool) {
 	return true
 }
 
-// takes says whether this node stands for the place of a leader: not after it yielded to another. The answers took
-// their time, and a leader that was elected meanwhile must not be troubled.
+// takes reports whether this node may stand to replace the dead leader: it has yielded to no other, and no new leader was elected
+// meanwhile.
 func (n *Node) takes(leader string) bool {
 	if now, _ := n.Leader(); now != leader || n.raft.State() != raft.Follower {
 		return false
@@ -74,7 +72,8 @@ func (n *Node) takes(leader string) bool {
 	return n.settle(leader, n.cfg.ID)
 }
 
-// settle keeps who stands for the place of a leader, and reports whether it is that one. n.mu is held.
+// settle records by as the one candidate to replace the dead leader. It returns false if another is recorded already. The caller
+// holds n.mu.
 func (n *Node) settle(leader, by string) bool {
 	if n.gone != leader || (n.stands != "" && n.stands != by) {
 		return false
@@ -83,7 +82,7 @@ func (n *Node) settle(leader, by string) bool {
 	return true
 }
 
-// refuses says whether the host answers that nobody listens there, at each of its addresses.
+// refuses reports whether every IP address of addr refuses a TCP connection, which shows that no process listens there.
 func refuses(ctx context.Context, addr string) bool {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -105,7 +104,7 @@ func refuses(ctx context.Context, addr string) bool {
 	return len(ips) > 0
 }
 
-// setGone keeps whose end is proved, "" for nobody's, and reports whether that is new.
+// setGone records the leader whose process is proved dead, or "" for none, and reports whether that is a change.
 func (n *Node) setGone(leader string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -116,7 +115,7 @@ func (n *Node) setGone(leader string) bool {
 	return true
 }
 
-// backed asks the other voters for a pre-vote, and reports whether a majority gives it and nobody refuses.
+// backed asks the other voters for a pre-vote, and reports whether a majority grants it and none refuses.
 func (n *Node) backed(ctx context.Context, leader string) bool {
 	own := n.claim()
 	request := &raft.RequestPreVoteRequest{
@@ -161,8 +160,8 @@ func (n *Node) backed(ctx context.Context, leader string) bool {
 	return votes > voters/2
 }
 
-// yields says whether a pre-vote is given though raft still knows a leader: its end is proved here too, and the other
-// watcher is ahead. This one does not stand then.
+// yields reports whether to grant a pre-vote although Raft still knows a leader: this node has proof of its death too, and the requester
+// ranks ahead. This node then does not stand.
 func (n *Node) yields(to *raft.RequestPreVoteRequest) bool {
 	leader, _ := n.Leader()
 	other, known := n.peer(string(to.ID))
@@ -175,19 +174,18 @@ func (n *Node) yields(to *raft.RequestPreVoteRequest) bool {
 	return n.settle(leader, other.ID)
 }
 
-// claim is what decides which of several watchers stands for election.
+// claim decides which of several watchers stands for election: by last log entry, then by ID.
 type claim struct {
 	term, index uint64 // of the last entry in its log
 	id          string
 }
 
-// ahead says who of two watchers stands. The one whose log lacks something cannot win; of equal ones the
-// first by name stands.
+// ahead reports whether c should stand for election before of. The more complete log wins, then the lower ID.
 func (c claim) ahead(of claim) bool {
 	return cmp.Or(-cmp.Compare(c.term, of.term), -cmp.Compare(c.index, of.index), cmp.Compare(c.id, of.id)) < 0
 }
 
-// claim is this node's own.
+// claim returns this node's last log position and ID, which rank it in an early election.
 func (n *Node) claim() claim {
 	stats := n.raft.Stats() // the term of the last entry is told nowhere else
 	number := func(key string) uint64 {

@@ -92,7 +92,7 @@ func obstacles(findings []api.Finding, ask api.AddServerRequest) []api.Finding {
 	})
 }
 
-// refuseNewServer returns a Refused error that lists the findings in obstacles, or nil if there are none.
+// refuseNewServer returns a Refused error that lists the given findings, or nil if there are none.
 func refuseNewServer(product string, server topology.Server, obstacles []api.Finding) *api.Error {
 	if len(obstacles) == 0 {
 		return nil

@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
-// PollAnnouncements answers the long poll of a follower that can hold connections. A certificate that is bound to products hears only
-// of those.
+// PollAnnouncements answers a web server's long poll for switchover announcements. A certificate that is bound to products gets only
+// theirs.
 func (s *Service) PollAnnouncements(ctx context.Context, by Caller, ask wire.AnnouncementsRequest) (wire.AnnouncementsReply, error) {
 	if ask.ID == "" {
 		return wire.AnnouncementsReply{}, api.BadRequestf("id is missing")
@@ -25,8 +25,8 @@ func (s *Service) PollAnnouncements(ctx context.Context, by Caller, ask wire.Ann
 	return s.Announcements.poll(ctx, FollowerID{Name: by.Identity.Name, Host: by.From, ID: printable.Reason(ask.ID)}, wants, ask), nil
 }
 
-// Announcements tells followers of a switchover before the master becomes read-only, so that they hold new connections and let running
-// work end. It is in memory only. Applications get fewer errors by it, and no promise of safety rests on it.
+// Announcements warns web servers of a switchover before the master becomes read-only, so that they hold new connections and let running
+// work finish. It is in memory only: it reduces application errors, and no safety guarantee depends on it.
 type Announcements struct {
 	clock Clock
 
@@ -83,7 +83,8 @@ func (a *Announcements) AnnounceSwitchover(ctx context.Context, product string, 
 	return readiness(told, slices.Sorted(maps.Values(made.awaited)), a.clock.Now().Sub(made.at))
 }
 
-// readiness says how many of the followers that were told became ready, and names the first of those that were late.
+// readiness returns a sentence for the history: how many of the notified web servers became idle before a switchover, and which were
+// late.
 func readiness(told int, late []string, took time.Duration) string {
 	const named = 3
 	text := fmt.Sprintf("%d of %d web servers held new connections and were idle after %s", told-len(late), told, took.Round(time.Millisecond))
@@ -96,14 +97,14 @@ func readiness(told int, late []string, took time.Duration) string {
 	return text
 }
 
-// WithdrawSwitchover tells the followers that the master of this epoch stays. An earlier leader may have made the announcement.
+// WithdrawSwitchover tells the web servers that an announced switchover is cancelled. An earlier leader may have announced it.
 func (a *Announcements) WithdrawSwitchover(product string, epoch uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.add(wire.Announcement{Product: product, Epoch: epoch, Withdrawn: true})
 }
 
-// add makes an announcement its product's latest, and wakes the polls. The caller holds a.mu.
+// add stores an announcement as its product's latest, and wakes the waiting long polls. The caller holds a.mu.
 func (a *Announcements) add(said wire.Announcement) *announcement {
 	now := a.clock.Now()
 	a.forget(now)
@@ -116,13 +117,14 @@ func (a *Announcements) add(said wire.Announcement) *announcement {
 	return made
 }
 
-// forget drops the announcements that are over and the followers that poll no more. The caller holds a.mu.
+// forget removes expired announcements, and web servers that no longer poll. The caller holds a.mu.
 func (a *Announcements) forget(now time.Time) {
 	maps.DeleteFunc(a.latest, func(_ string, made *announcement) bool { return now.Sub(made.at).Abs() >= wire.HoldLimit })
 	maps.DeleteFunc(a.listeners, func(_ FollowerID, l *listener) bool { return l.polls == 0 && now.Sub(l.seen).Abs() >= betweenPolls })
 }
 
-// poll records for which announcements a follower is ready, and waits up to wire.AnnouncementsPoll for a new one that it wants.
+// poll records which switchovers a web server has drained its connections for, then waits up to wire.AnnouncementsPoll for a new
+// announcement.
 func (a *Announcements) poll(ctx context.Context, who FollowerID, wants func(string) bool,
 	ask wire.AnnouncementsRequest) (reply wire.AnnouncementsReply) {
 	a.mu.Lock()
@@ -155,7 +157,7 @@ func (a *Announcements) poll(ctx context.Context, who FollowerID, wants func(str
 	return reply
 }
 
-// after returns the wanted announcements that are newer than this number and not over, oldest first. The caller holds a.mu.
+// after returns the unexpired announcements after this number for the wanted products, oldest first. The caller holds a.mu.
 func (a *Announcements) after(number uint64, wants func(string) bool) (news []wire.Announcement) {
 	for product, made := range a.latest {
 		if age := a.clock.Now().Sub(made.at).Abs(); made.Number > number && age < wire.HoldLimit && wants(product) {

@@ -51,7 +51,8 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 	return orders, nil
 }
 
-// masterFor returns what the backups of a server are held against. It is nil while the master may change, or does not answer.
+// masterFor returns the master's UUID and GTIDs, against which the dump service checks server's backups. It returns nil during
+// a promotion, or if the master does not answer.
 func (s *Service) masterFor(ctx context.Context, p *journal.Product, server topology.Server) *wire.Master {
 	master, is := p.Chain.At(topology.Master)
 	if !is || p.Open != nil && p.Open.Plan.Kind.Promotes() {
@@ -73,7 +74,8 @@ func (s *Service) masterFor(ctx context.Context, p *journal.Product, server topo
 	return m
 }
 
-// doubtAbout says why the backups of a server may lack rows, and for how many milliseconds that is known.
+// doubtAbout returns why backups of the server may lack rows, and for how many milliseconds that has been known. why is "" if they do
+// not.
 func (s *Service) doubtAbout(ctx context.Context, product string, server topology.Server) (why string, ms int64) {
 	switch doubt := server.Suspect; {
 	case doubt != nil && !doubt.Since.IsZero():
@@ -129,7 +131,7 @@ func (s *Service) RecordBackupEvent(ctx context.Context, by Caller, product stri
 		Outcome: printable.Reason(e.Outcome), Why: printable.Reason(e.Why), Ms: e.Ms}})
 }
 
-// dumpServiceStarts is how long a dump service that was started a moment ago may take to report.
+// dumpServiceStarts is how long a newly started dump service may take to send its first report.
 const dumpServiceStarts = 4 * time.Second
 
 // RequestSnapshot asks the product's dump service for a backup now, without waiting for it. It refuses if no dump service is reporting.

@@ -11,10 +11,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// disksTooOld is the silence of a guard after which its server's free space is unknown.
+// disksTooOld is how long the free disk space that a guard has reported stays valid.
 const disksTooOld = 5 * GuardPoll
 
-// addDisks sets the free space that the guards of a product report, and warns of each server that has little.
+// addDisks adds the free disk space that the guards report to a product's status, with a warning for each server that is low.
 func (g *Guards) addDisks(p *api.Product, now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -42,7 +42,7 @@ func (g *Guards) RelayLogFull(chain topology.Chain) (names []string) {
 	return names
 }
 
-// disksAt returns the recent report of the guard at addr, or nil. The caller holds g.mu.
+// disksAt returns the free disk space that the guard at addr has recently reported, or nil. The caller holds g.mu.
 func (g *Guards) disksAt(addr string, now time.Time) api.Disks {
 	if guard := g.byAddr[addr]; guard != nil && now.Sub(guard.seen) <= disksTooOld {
 		return guard.disks

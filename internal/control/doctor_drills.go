@@ -8,10 +8,10 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 )
 
-// drillOverdue is the age of the last drill from which a dump service that does not tell its schedule is taken to have none.
+// drillOverdue is how old the last test restore may be, if the dump service does not report its schedule, before Doctor warns.
 const drillOverdue = 10 * 24 * time.Hour
 
-// drillFinding says whether restore drills prove the backups of a product.
+// drillFinding returns Doctor's finding about a product's drills (test restores): passed, failed, overdue or not scheduled.
 func drillFinding(product string, r wire.Report) api.Finding {
 	f := api.Finding{Product: product, Server: r.Server, Check: "drill", Level: api.LevelWarn}
 	schedule := "drill: {every: 168h, dir: /var/lib/failoverd-dump/drill} in dump.yaml, then systemctl restart failoverd-dump"

@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// guardSilentAfter is more than a guard rests between two polls.
+	// guardSilentAfter is the silence after which a guard counts as disconnected. It exceeds a guard's pause between two polls.
 	guardSilentAfter = 1500 * time.Millisecond
 	// guardsArrive is how long guards may take to find a new leader: a poll at the old one has to end first.
 	guardsArrive = GuardPoll + guardSilentAfter
 )
 
-// guardFindings says of each reachable server whether its guard polls. Only the leader knows that: elsewhere there are none.
+// guardFindings returns a finding for each reachable server: whether its guard is connected. Only the leader knows; others return nil.
 func (s *Service) guardFindings(ctx context.Context, chain topology.Chain, reachable map[string]topology.Facts) (found []api.Finding) {
 	if len(reachable) == 0 || chain.Policy.Durability != topology.SemiSync || s.watcher.Confirm(ctx) != nil {
 		return nil
@@ -63,7 +63,7 @@ func (g *Guards) silence(server topology.Server) (time.Duration, bool) {
 	return g.clock.Now().Sub(guard.seen), true
 }
 
-// termAge tells how long a Raft term has lasted at least.
+// termAge measures how long the current Raft term has lasted, from when it was first seen.
 type termAge struct {
 	mu    sync.Mutex
 	term  uint64

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// installationFindings warns of too few watchers, low disks, and failing or missing backups, by the same facts as the status.
+// installationFindings returns Doctor's warnings about too few watchers, low disk space, and failing or missing backups.
 func (s *Service) installationFindings(chain topology.Chain) (found []api.Finding) {
 	product := chain.Product
 	warn := func(check, what, why, fix string) {

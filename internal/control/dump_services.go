@@ -75,7 +75,7 @@ func (d *DumpServices) requestSnapshot(product string, now time.Time) uint64 {
 	return s.pendingSnapshot
 }
 
-// taking returns the server of which the product's dump service is taking a snapshot, empty for none.
+// taking returns the name of the server that the product's dump service is backing up now, or "".
 func (d *DumpServices) taking(product string, now time.Time) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()

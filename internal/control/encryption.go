@@ -8,16 +8,16 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// noteEncryption keeps in the journal for whom a product's backups are encrypted, so that every leader knows it without the dump host.
+// noteEncryption stores the encryption recipients of a product's backups in the journal, so that every leader knows them.
 func (s *Service) noteEncryption(ctx context.Context, p *journal.Product, report wire.Report) {
 	if now, changed := encryptionAfter(p.Encryption, report); changed {
-		// After an error the next report tries again. The dump service needs its orders in any case.
+		// After an error the next report tries again. The dump service needs its instructions in any case.
 		_, _ = s.watcher.Propose(ctx, journal.Command{At: s.clock.Now(), Actor: "failoverd",
 			Encryption: &journal.SetEncryption{Product: p.Chain.Product, Encryption: now}})
 	}
 }
 
-// encryptionAfter returns what the journal must say after a report. A report that says nothing never takes recipients away.
+// encryptionAfter returns the encryption setting to store after a dump service's report. A report without one never removes recipients.
 func encryptionAfter(was *journal.Encryption, report wire.Report) (now journal.Encryption, changed bool) {
 	switch {
 	case report.Encryption != nil:

@@ -52,7 +52,7 @@ func (s *Service) CA(ctx context.Context, by Caller, ask api.CARequest) (api.CAR
 	return api.CAReply{CA: string(s.installation.CA())}, nil
 }
 
-// Enroll uses a token up, and returns the certificates and settings for the host's roles. The same host gets them again.
+// Enroll redeems a one-time token, and returns the certificates and settings for the host's roles. The same host may repeat the call.
 func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) (api.Grant, error) {
 	if s.installation == nil {
 		return api.Grant{}, errNoIssuer
@@ -102,7 +102,8 @@ func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) 
 	return grant, nil
 }
 
-// hostOf checks a request's form. It returns the host that it describes, and that host's public keys by the role of the certificate.
+// hostOf validates an enrollment request. It returns the host that it describes, and the host's public keys by certificate
+// role.
 func hostOf(ask api.EnrollRequest) (journal.Host, map[string]crypto.PublicKey, error) {
 	roles, err := api.ParseHostRoles(ask.Roles)
 	if err != nil {
@@ -181,8 +182,8 @@ func isRevoked(state *journal.State, product string, host journal.Host) bool {
 	return false
 }
 
-// nameTaken says which watcher or server has the host's name at another address, or its address under another name. It is empty for none.
-// A host with the same name and address replaces the earlier one. other is the name of that watcher or server.
+// nameTaken finds a watcher or server that has the host's name at another address, or its address under another name. It returns
+// that one's name and a description, or "". The same name at the same address is no conflict: it is a replacement.
 func nameTaken(state *journal.State, watchers []api.Watcher, token journal.Token, host journal.Host) (other, text string) {
 	product := token.Product
 	if slices.Contains(host.Roles, journal.WatcherHost) {
@@ -212,12 +213,13 @@ func nameTaken(state *journal.State, watchers []api.Watcher, token journal.Token
 	return "", ""
 }
 
-// isOn returns a test for the inventory's entry of the host.
+// isOn returns a predicate that is true for the inventory entry with the host's name and address.
 func isOn(host journal.Host) func(topology.Server) bool {
 	return func(s topology.Server) bool { return s.Name == host.Name && s.Host == host.Address }
 }
 
-// grantFor says where the host's MySQL server stands in the token's product.
+// grantFor starts the reply to an enrollment: the product's master, and whether the host's MySQL server is known, the first or a
+// replacement.
 func grantFor(state *journal.State, token journal.Token, host journal.Host) (grant api.Grant) {
 	if token.Replaces != nil {
 		grant.Replaces, grant.FormerUUID = token.Replaces.Name, token.Replaces.UUID
@@ -233,7 +235,7 @@ func grantFor(state *journal.State, token journal.Token, host journal.Host) (gra
 	return grant
 }
 
-// settingsFor removes from all settings what a host with these roles does not need. A dry run gets no secret.
+// settingsFor returns only the settings that a host with these roles needs. A dry run gets no secrets.
 func settingsFor(all api.Settings, roles []journal.HostRole, dryRun bool) api.Settings {
 	out := api.Settings{Store: all.Store, StoreHasKeys: all.StoreHasKeys, PublicKeys: all.PublicKeys}
 	watcher := slices.Contains(roles, journal.WatcherHost)
@@ -265,7 +267,7 @@ func (s *Service) refuseEnrollment(ctx context.Context, by Caller, refusal *api.
 	return errors.Join(refusal, s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Refusal: refusal.Message}}))
 }
 
-// refusalLimit keeps callers without a certificate from filling the journal. The log has every refusal.
+// refusalLimit limits how many refused enrollments are recorded, so that anonymous callers cannot fill the journal. The log has all.
 type refusalLimit struct {
 	mu     sync.Mutex
 	recent map[string]time.Time
@@ -277,7 +279,7 @@ const (
 	maxRefusals   = 20
 )
 
-// isNews reports whether a refusal with this reason is to be recorded.
+// isNews reports whether a refusal with this reason may be recorded now, and counts it if so.
 func (l *refusalLimit) isNews(reason string, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -299,8 +301,8 @@ func (l *refusalLimit) isNews(reason string, now time.Time) bool {
 // renewWithin is the remaining life below which a machine's certificate is renewed: half of its year.
 const renewWithin = 183 * 24 * time.Hour
 
-// Refresh returns the present watchers. It also renews shown, the caller's certificate, if half of its life is over.
-// Only what the present issuer has signed is renewed: a former issuer may have been replaced because its key had leaked.
+// Refresh returns the current list of watchers, and renews the caller's certificate (shown) once half of its lifetime is over. It renews
+// only what the current issuer has signed: a former issuer may have been replaced because its key leaked.
 func (s *Service) Refresh(by Caller, shown *x509.Certificate) (api.RefreshReply, error) {
 	reply, id := api.RefreshReply{Watchers: s.cluster.Watchers()}, by.Identity
 	switch {

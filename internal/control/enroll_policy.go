@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// withRestoredPolicy gives a chain that grows by an enrollment the policy that its first server has brought from a backup. before is the
-// chain without the new server, nil for a new product. A policy that a person has changed since stays.
+// withRestoredPolicy returns chain with the policy that its first server restored from a backup, unless an operator has changed the policy
+// since. before is the chain without the newly enrolled server, or nil for a new product.
 func withRestoredPolicy(state *journal.State, before *topology.Chain, chain topology.Chain) topology.Chain {
 	for _, t := range slices.Backward(state.Tokens) {
 		if t.Product != chain.Product || t.Host == nil || t.Host.Policy == nil || before == nil && !t.Host.First {
@@ -25,7 +25,8 @@ func withRestoredPolicy(state *journal.State, before *topology.Chain, chain topo
 	return chain
 }
 
-// possibleWriteProbe returns the write probe of a new product, or 0 if its master lacks the table: an earlier release has prepared it.
+// possibleWriteProbe returns the write probe interval for a new product. It is 0 if the master has no heartbeat table, as when an earlier
+// release has prepared it.
 func (s *Service) possibleWriteProbe(ctx context.Context, chain topology.Chain) topology.Duration {
 	findings, _ := s.doctor.Examine(ctx, chain)
 	if slices.ContainsFunc(findings, func(f api.Finding) bool {

@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// EnrollServer takes the next step that brings the MySQL server of an enrolled host into its product. The caller is that host's guard.
-// Name, address, zone and seat are those of its enrollment, so it can add no other server.
+// EnrollServer runs the next step of adding an enrolled host's MySQL server to its product. The caller is that host's guard. Name,
+// address, zone and seat come from its enrollment, so it can add no other server.
 func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollServerRequest) (api.Admission, error) {
 	state := s.watcher.State()
 	token, err := tokenOfGuard(state, by)
@@ -47,14 +47,14 @@ func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollSer
 	return s.waitsOrFails(token.Product, server.Name+" is in the inventory", err)
 }
 
-// enter puts the chain into the inventory, unless that has changed since state, or veto refuses what Doctor finds.
+// enter stores the chain in the inventory. It fails if the inventory has changed since state, or veto rejects Doctor's findings.
 func (s *Service) enter(ctx context.Context, by Caller, state *journal.State, chain topology.Chain, veto func([]api.Finding) error) error {
 	request := api.InventoryRequest{Inventory: inventory.Print([]topology.Chain{chain}), Was: inventoryOf(state)}
 	_, err := s.changeChains(ctx, by, []topology.Chain{chain}, request, veto)
 	return err
 }
 
-// waitsOrFails answers a step of EnrollServer that has ended with err. done says what it has done.
+// waitsOrFails converts the result of one step of EnrollServer to a reply: "waiting" after success or a stale error, otherwise err.
 func (s *Service) waitsOrFails(product, done string, err error) (api.Admission, error) {
 	if err == nil {
 		return api.Admission{State: api.AdmissionWaiting, Text: done}, nil
@@ -88,7 +88,7 @@ func entryOf(host journal.Host) topology.Server {
 	return server
 }
 
-// holdFirstServer notes that the first server of a new product is prepared.
+// holdFirstServer records that a new product's first server is ready. It joins the inventory when a second server enrolls.
 func (s *Service) holdFirstServer(ctx context.Context, by Caller, token journal.Token, ask api.EnrollServerRequest) (api.Admission, error) {
 	if ask.Policy != nil {
 		if err := ask.Policy.Validate(); err != nil {
@@ -104,8 +104,8 @@ func (s *Service) holdFirstServer(ctx context.Context, by Caller, token journal.
 	return done, s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: token.Hash, Port: ask.Port, Policy: ask.Policy}})
 }
 
-// chainWith returns the product's chain with the server in it. The second server founds the product as its candidate.
-// If the server has to wait for another one, waits says for which.
+// chainWith returns the product's chain with the server added. The second server creates the product, as its candidate. If another
+// server must enroll first, waits says which.
 func chainWith(state *journal.State, product string, server topology.Server, empty bool) (chain topology.Chain, waits string) {
 	if p := state.Products[product]; p != nil {
 		chain = p.Chain
@@ -133,12 +133,12 @@ func chainWith(state *journal.State, product string, server topology.Server, emp
 	return withRestoredPolicy(state, nil, chain), ""
 }
 
-// unusable lists the checks whose errors keep an enrolled server out of the inventory: the watchers could not work with it, or would
-// replace data of its own. With other faults it gets only the roles that it is fit for.
+// unusable lists the Doctor checks that an enrolling server must pass, or the watchers could not manage it or would overwrite its
+// data. Other failed checks only limit its roles.
 var unusable = []string{"reachable", "version", "accounts", "probe-account", "control-account", "replication-account", "gtid-mode",
 	topology.ReqForeignData, topology.ReqErrant}
 
-// refuseEnrolled returns the refusal for findings that keep the named server or the chain's master from working, or nil.
+// refuseEnrolled returns an error if the named server or the chain's master fails a check that enrollment requires.
 func refuseEnrolled(findings []api.Finding, chain topology.Chain, name string) error {
 	var reasons []string
 	for _, f := range findings {
@@ -153,7 +153,8 @@ func refuseEnrolled(findings []api.Finding, chain topology.Chain, name string) e
 		Help: "the watchers must reach both servers at their MySQL port. Repair what is listed, and give the same command again"}
 }
 
-// admitEnrolled is Admit for an enrolled server. It never replaces data of the server's own.
+// admitEnrolled reports whether an enrolled server is in service yet, and starts a clone if it needs one. It never overwrites the server's
+// own data.
 func (s *Service) admitEnrolled(ctx context.Context, by Caller, product string, server topology.Server) (api.Admission, error) {
 	now, p, err := s.admission(ctx, product, server.Name, false)
 	if err != nil {

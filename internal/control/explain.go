@@ -50,7 +50,7 @@ func (s *Service) Explain(ctx context.Context, name string) (api.Explanation, er
 	return e, nil
 }
 
-// statusWith returns the status that the product would have with these probes.
+// statusWith builds a product's status from the given probe results.
 func (s *Service) statusWith(live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
 	now, p := s.clock.Now(), productOf(live, assessment, open)
 	watchers := api.Status{Watcher: s.cluster.ID(), Leads: s.cluster.IsLeader(), Watchers: s.cluster.Watchers()}

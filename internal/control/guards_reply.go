@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// aboutMaster completes the reply to the guard of a master. A kill is judged again at the moment of its confirmation:
-// the request may have waited for the end of the very network fault that caused it.
+// aboutMaster adds the commit delay to the reply if the guard is the master's, and cancels a kill if the master answers again.
+// That check is needed at confirmation: the request may have waited out the network fault that caused it.
 func (s *Service) aboutMaster(ctx context.Context, chain topology.Chain, name string, ask api.GuardRequest, reply *api.GuardReply) {
 	master, _ := chain.At(topology.Master)
 	if master.Name != name {
@@ -31,7 +31,7 @@ func (s *Service) aboutMaster(ctx context.Context, chain topology.Chain, name st
 	}
 }
 
-// withdraw ends the pending request to kill a server, and tells its caller why.
+// withdraw cancels the pending request to kill a server. The waiting call of Kill fails with why.
 func (g *Guards) withdraw(s topology.Server, why string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

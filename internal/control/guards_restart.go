@@ -15,20 +15,20 @@ import (
 )
 
 const (
-	// restartReportLasts is how long a guard's report counts. Guards report every three seconds.
+	// restartReportLasts is how long a guard's restart report stays valid. Guards report every three seconds.
 	restartReportLasts = 8 * time.Second
 	// firstReportTimeout is how long a request waits for guards that have not reported, as to a new leader.
 	firstReportTimeout = 4 * time.Second
 )
 
-// restartReport is a guard's latest word on whether it can restart mysqld.
+// restartReport is a guard's latest report on whether it can restart mysqld. unable is the reason if it cannot.
 type restartReport struct {
 	at     time.Time
 	unable string
 }
 
-// ReportRestart notes a guard's report and answers with the journal's order for its server. It confirms an order only
-// after a fresh probe, and by a commit: a watcher that no longer leads confirms nothing.
+// ReportRestart records a guard's report, and replies with any pending request to restart its mysqld. It confirms a restart only after a
+// fresh probe and a journal commit, so a deposed leader confirms nothing.
 func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.RestartReport) (api.RestartOrder, error) {
 	p, server, err := s.callingServer(by, report.UUID)
 	if err != nil {
@@ -76,7 +76,7 @@ func (g *Guards) noteReport(server topology.Server, unable string) {
 	g.restarts[server.Addr()] = restartReport{at: g.clock.Now(), unable: unable}
 }
 
-// GuardFaults says for each server of the chain that its guard cannot restart now, why that is so and what helps.
+// GuardFaults returns, for each server whose guard cannot restart mysqld now, the reason and the fix.
 func (g *Guards) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -97,7 +97,7 @@ func (g *Guards) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	return faults
 }
 
-// awaitReports waits a moment until the guard of each server of the chain has reported lately.
+// awaitReports waits up to firstReportTimeout until every server's guard has sent a recent restart report.
 func (g *Guards) awaitReports(ctx context.Context, chain topology.Chain) {
 	const every = 100 * time.Millisecond
 	silent := func(s topology.Server) bool {

@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	// HandOverTimeout is how long the stop of a server is held up at most.
+	// HandOverTimeout is the longest time that the shutdown of mysqld is delayed to move its roles to other servers.
 	HandOverTimeout = 20 * time.Second
-	// maxHandOverPlans is enough for a new candidate, a switchover and a new acker, and ends a hand-over that goes in circles.
+	// maxHandOverPlans limits the plans run before a server stops, to end loops. It allows a new candidate, a switchover and a new acker.
 	maxHandOverPlans = 5
-	// maxHandOverRetries is enough to outlast a receiver's attempt to connect to a host that is gone.
+	// maxHandOverRetries limits retries of a failed plan. It outlasts a replica's attempt to connect to a host that is gone.
 	maxHandOverRetries = 2
 	// handOverRetryPause lets the controller begin to repair what a failed plan has left, such as a stopped receiver.
 	handOverRetryPause = 500 * time.Millisecond
 )
 
-// HandOver frees a server of its duties before mysqld stops: a master hands over by a switchover, and an acker is replaced.
-// It answers within HandOverTimeout. If writes still depend on the server then, the reply and the history say why.
+// HandOver moves a server's roles away before its mysqld stops: a master is switched over, and a semi-sync replica is replaced. It answers
+// within HandOverTimeout. If writes still depend on the server then, the reply and the history say why.
 func (s *Service) HandOver(ctx context.Context, by Caller, ask api.HandOverRequest) (api.HandOverReply, error) {
 	p, server, err := s.callingServer(by, ask.UUID)
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *Service) HandOver(ctx context.Context, by Caller, ask api.HandOverReque
 		Rule: topology.RuleOperator, Why: h.server + " is being stopped", Because: printable.Reason(reply.Why)}})
 }
 
-// handOver is one call of Service.HandOver.
+// handOver is the state of one call of Service.HandOver, which moves a server's roles away before its mysqld stops.
 type handOver struct {
 	*Service
 	by              Caller
@@ -59,7 +59,7 @@ type handOver struct {
 
 func (h *handOver) left() time.Duration { return h.deadline.Sub(h.clock.Now()) }
 
-// run carries out plans until nothing depends on the server. It returns a promote.Refusal if that cannot be reached.
+// run runs plans until the stopping server is neither master nor semi-sync replica. It returns a promote.Refusal if that fails.
 func (h *handOver) run(ctx context.Context) error {
 	live, err := h.look(ctx)
 	if err != nil {
@@ -97,7 +97,7 @@ func (h *handOver) run(ctx context.Context) error {
 	}
 }
 
-// next makes the next plan and waits for its end. It returns nil also when the chain has to be looked at again.
+// next starts the next plan of the hand-over and waits for it. nil may also mean that the caller must probe and try again.
 func (h *handOver) next(ctx context.Context) error {
 	live, err := h.look(ctx)
 	if err != nil {
@@ -133,8 +133,8 @@ func (h *handOver) next(ctx context.Context) error {
 	return nil
 }
 
-// plan is promote.ForStop under the brake. A brake that a person put on keeps masters in place. One that holds by itself does
-// not: it doubts the watchers' judgement, and here the server itself says that it stops.
+// plan returns the next plan that moves a role away from the stopping server. A global brake set by an operator blocks a switchover.
+// An automatic one does not: it distrusts the watchers' failure detection, and here the server itself reports its stop.
 func (h *handOver) plan(live topology.Case) (*promote.Plan, error) {
 	if state := h.watcher.State(); live.Chain.Master() == h.server && state.BrakeAt(h.clock.Now()) == journal.BrakeOn {
 		return nil, refusef("%s put the global brake on (%s): \"failoverd brake watch\" ends that", state.Brake.Actor, state.Brake.Reason)
@@ -162,12 +162,12 @@ func (h *handOver) unfinished(plan promote.Plan) error {
 		HandOverTimeout, h.product)
 }
 
-// hasDuty says that the server is the master, or that commits may wait for it.
+// hasDuty reports whether writes depend on the server: it is the master, or a semi-sync replica that commits may wait for.
 func hasDuty(chain topology.Chain, server string) bool {
 	return chain.Master() == server || chain.Policy.Durability == topology.SemiSync && chain.IsAcker(server)
 }
 
-// givesDuty says that the plan may make the server the master or an acker, or has steps left for it after a promotion.
+// givesDuty reports whether the plan may make the server the master or a semi-sync replica. It is true for every promotion.
 func givesDuty(plan promote.Plan, server string) bool {
 	return plan.Kind.Promotes() ||
 		slices.ContainsFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Armed && s.Server == server })

@@ -20,7 +20,7 @@ type Voters interface {
 	Transfer(ctx context.Context, to string) error
 }
 
-// hostRemoval is one request to remove a host. Its steps are made anew from the journal and the facts, so the same request continues.
+// hostRemoval is the state of one request to remove a host. Its steps are recomputed each time, so a repeated request resumes the removal.
 type hostRemoval struct {
 	*Service
 	by    Caller
@@ -29,7 +29,8 @@ type hostRemoval struct {
 	steps []removalStep
 }
 
-// removalStep is one change. If it returns what it waits for, the request ends there and is to be repeated.
+// removalStep is one step of a host's removal. If waits is not empty, it says what the step waits for, and the caller must repeat the
+// request.
 type removalStep func(context.Context) (waits string, err error)
 
 func (r *hostRemoval) add(text string, do removalStep) {
@@ -40,7 +41,7 @@ func (r *hostRemoval) note(format string, args ...any) {
 	r.reply.Notes = append(r.reply.Notes, fmt.Sprintf(format, args...))
 }
 
-// RemoveHost takes a host out of its chain and of the cluster, and revokes its certificates. An error with the code Stale may pass.
+// RemoveHost removes a host from its chain and from the Raft cluster, and revokes its certificates. A Stale error can be retried.
 func (s *Service) RemoveHost(ctx context.Context, by Caller, ask api.RemoveHostRequest) (api.HostRemoval, error) {
 	if s.installation == nil {
 		return api.HostRemoval{}, api.Errorf(api.Refused, "the hosts of this installation were set up with files, and have not enrolled").
@@ -71,7 +72,7 @@ func (s *Service) RemoveHost(ctx context.Context, by Caller, ask api.RemoveHostR
 	return r.reply, nil
 }
 
-// plan makes the steps, or refuses.
+// plan builds the steps that remove the host, or returns why it cannot be removed.
 func (r *hostRemoval) plan(ctx context.Context, state *journal.State, hosts hostList) error {
 	host := r.reply.Host
 	var token *api.TokenRequest
@@ -100,7 +101,8 @@ func (r *hostRemoval) plan(ctx context.Context, state *journal.State, hosts host
 	return nil
 }
 
-// planHandOver checks that the cluster can do without the host's watcher, and adds the step with which it stops leading.
+// planHandOver checks that the Raft cluster keeps a majority without the host's watcher, and adds a leadership transfer if that
+// watcher leads. member is false if the host has no watcher.
 func (r *hostRemoval) planHandOver() (member bool, err error) {
 	host, all := r.reply.Host, r.cluster.Watchers()
 	others := slices.DeleteFunc(slices.Clone(all), func(w api.Watcher) bool { return w.ID == host.Name && host.Has(journal.WatcherHost) })
@@ -125,10 +127,10 @@ func (r *hostRemoval) planHandOver() (member bool, err error) {
 	return true, nil
 }
 
-// lockOutTimeout limits the last step, which goes on when it has revoked its own caller.
+// lockOutTimeout limits the last step of a host's removal, which continues even after it has revoked the caller's certificate.
 const lockOutTimeout = 10 * time.Second
 
-// planLockOut adds the last step: the revocations, and the token for the replacement if token is not nil.
+// planLockOut adds the last step: revoke the host's certificates and, if token is not nil, create a token for its replacement.
 func (r *hostRemoval) planLockOut(hosts hostList, token *api.TokenRequest) {
 	host := r.reply.Host
 	var revocations []journal.Revocation
@@ -164,7 +166,7 @@ func (r *hostRemoval) planLockOut(hosts hostList, token *api.TokenRequest) {
 	})
 }
 
-// lockOut commits the revocations, takes the host's tokens back, and records that it is removed.
+// lockOut revokes the host's certificates and tokens, and records the host as removed.
 func (r *hostRemoval) lockOut(ctx context.Context, revocations []journal.Revocation) error {
 	r.hostsMu.Lock()
 	defer r.hostsMu.Unlock()

@@ -96,7 +96,7 @@ func checkRemoval(c topology.Case, removal promote.Removal) error {
 	return nil
 }
 
-// mayPass gives a planner's refusal the code Stale: it goes by the facts of one moment.
+// mayPass converts a Refused error to a retryable Stale error, because a planner's refusal depends on the servers' momentary state.
 func mayPass(err error) error {
 	refusal, is := errors.AsType[*api.Error](err)
 	if !is || refusal.Code != api.Refused {
@@ -110,7 +110,7 @@ func chainWithout(chain topology.Chain, name string) topology.Chain {
 	return chain
 }
 
-// planRequest adds a step that starts the plan of a request, as a person would.
+// planRequest adds a removal step that runs an operator request, such as taking the server out of rotation.
 func (r *hostRemoval) planRequest(request promote.Request) {
 	text := fmt.Sprintf(map[promote.Verb]string{
 		promote.VerbMakeCandidate: "make %s the candidate of %s",
@@ -125,7 +125,7 @@ func (r *hostRemoval) planRequest(request promote.Request) {
 	})
 }
 
-// release runs a plan that ends the server's replication, and sees what has come of it.
+// release runs a plan that stops the removed server's replication, then checks that it no longer acknowledges commits.
 func (r *hostRemoval) release(ctx context.Context, product string, removal promote.Removal,
 	plan func(topology.Case, string) (*promote.Plan, error)) (waits string, err error) {
 	started, err := r.runRequest(ctx, r.by, product,

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// replacement returns the request for the token with which another host gets the removed one's roles.
+// replacement returns the request for an enrollment token that gives the removed host's roles to a new host.
 func (r *hostRemoval) replacement(state *journal.State) (api.TokenRequest, error) {
 	host := r.reply.Host
 	products := productsServedBy(state, host)
@@ -34,7 +34,7 @@ func (r *hostRemoval) replacement(state *journal.State) (api.TokenRequest, error
 	return ask, err
 }
 
-// replacedIn describes the named host for the token of its replacement.
+// replacedIn returns the name and MySQL server UUID of a removed host, to store in the token for its replacement.
 func replacedIn(state *journal.State, product, name string) *journal.Replaced {
 	replaced := &journal.Replaced{Name: name}
 	if p := state.Products[product]; p != nil {
@@ -44,13 +44,13 @@ func replacedIn(state *journal.State, product, name string) *journal.Replaced {
 	return replaced
 }
 
-// inherits reports whether the inventory's entry waits for the host that uses the token. One that is back in rotation does not.
+// inherits reports whether the token is for replacing this server. It is false if the server is the master or back in rotation.
 func inherits(token journal.Token, server topology.Server) bool {
 	return token.Replaces != nil && token.Replaces.Name == server.Name && server.Standing != topology.In && server.Seat != topology.Master
 }
 
-// takeOver takes the next step by which an enrolled server gets the entry of the one that it replaces: first the address, then the end
-// of the maintenance. It returns what it has done, or "" if neither is due.
+// takeOver runs the next step of giving a replaced server's inventory entry to the newly enrolled one: update the address, then end
+// the maintenance. It returns what it did, or "" if nothing is left.
 func (s *Service) takeOver(ctx context.Context, by Caller, token journal.Token, server topology.Server) (done string, err error) {
 	state := s.watcher.State()
 	p := state.Products[token.Product]

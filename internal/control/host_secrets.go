@@ -45,7 +45,7 @@ func revocationsOf(host journal.HostRecord, hosts hostList, now time.Time) (all 
 	return all
 }
 
-// secretsOf lists what a host with these roles was given, and keeps after its removal.
+// secretsOf lists the secrets that a host was given and still knows after its removal, and how to change each.
 func secretsOf(state *journal.State, host journal.HostRecord) (secrets []api.KnownSecret) {
 	knew := func(what, change string) { secrets = append(secrets, api.KnownSecret{What: what, Change: change}) }
 	watcher := host.Has(journal.WatcherHost)

@@ -17,11 +17,11 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// hostList has each machine once.
+// hostList is a list of hosts with one record for each machine.
 type hostList []journal.HostRecord
 
-// hostsOf returns the journal's records, completed by the tokens, the cluster and the inventory. So it also has the hosts that have
-// not refreshed since an upgrade, and those that were set up with files.
+// hostsOf returns all known hosts: the journal's records, plus those known only from tokens, the Raft cluster or the inventory. So it
+// includes hosts that have not refreshed since an upgrade, and hosts that were set up by hand.
 func hostsOf(state *journal.State, watchers []api.Watcher) hostList {
 	hosts := hostList(slices.Clone(state.Hosts))
 	for _, token := range state.Tokens {
@@ -41,7 +41,7 @@ func hostsOf(state *journal.State, watchers []api.Watcher) hostList {
 	return hosts
 }
 
-// add joins part to the record of its machine, and returns that.
+// add merges part into the record of the same machine, or appends it. It returns the resulting record.
 func (l *hostList) add(part journal.HostRecord) *journal.HostRecord {
 	at := slices.IndexFunc(*l, part.Is)
 	if at < 0 {
@@ -51,7 +51,7 @@ func (l *hostList) add(part journal.HostRecord) *journal.HostRecord {
 	return &(*l)[at]
 }
 
-// addLiving is add for what no removed host has. The record of such a one gives way.
+// addLiving merges part into the list as a host in use: it first drops any record of the same machine that is marked as removed.
 func (l *hostList) addLiving(part journal.HostRecord) *journal.HostRecord {
 	*l = slices.DeleteFunc(*l, func(h journal.HostRecord) bool { return !h.Removed.IsZero() && h.Is(part) })
 	return l.add(part)
@@ -78,7 +78,7 @@ func (l hostList) find(name string) (journal.HostRecord, error) {
 		WithHelp("give one of %s", strings.Join(names, ", "))
 }
 
-// enrolledBy describes the host that has used a token.
+// enrolledBy returns the record of the host that has enrolled with the token.
 func enrolledBy(token journal.Token) journal.HostRecord {
 	used := token.Host
 	host := journal.HostRecord{Name: used.Name, Address: used.Address, Roles: used.Roles}
@@ -106,10 +106,11 @@ func hostOfCertificate(id pki.Identity) journal.HostRecord {
 		Certificates: []journal.Credential{CredentialOf(id)}}
 }
 
-// maxHostCertificates bounds the record of web servers that all have one name. A revocation by that name covers the others.
+// maxHostCertificates limits the certificates in one host record, as many web servers may share a name. A revocation by name covers the
+// rest.
 const maxHostCertificates = 32
 
-// NoteHost records the caller's certificate with its host, and what that reports, if any of it is new.
+// NoteHost updates the journal's record of the calling host with its certificate and its report, if anything is new.
 func (s *Service) NoteHost(ctx context.Context, by Caller, report api.HostReport) error {
 	s.hostsMu.Lock()
 	defer s.hostsMu.Unlock()
@@ -137,7 +138,7 @@ func (s *Service) NoteHost(ctx context.Context, by Caller, report api.HostReport
 	return s.recordHost(ctx, by, *host)
 }
 
-// recordHost commits the record unless the journal has it.
+// recordHost commits a host record to the journal, unless an equal one is there.
 func (s *Service) recordHost(ctx context.Context, by Caller, host journal.HostRecord) error {
 	entry := journal.Command{Host: &host}
 	if slices.ContainsFunc(s.watcher.State().Hosts, func(h journal.HostRecord) bool {
@@ -148,7 +149,7 @@ func (s *Service) recordHost(ctx context.Context, by Caller, host journal.HostRe
 	return s.commit(ctx, by, entry)
 }
 
-// Contact says when a certificate was last shown to this watcher.
+// Contact records when a client last presented a certificate to this watcher.
 type Contact struct {
 	pki.Identity
 	At time.Time

@@ -113,7 +113,7 @@ func (s *Service) applyInventory(ctx context.Context, by Caller, change inventor
 	return left, nil
 }
 
-// eachDeparture calls do for all departures in parallel and concatenates the results.
+// eachDeparture calls do for each product's removed servers, in parallel, and concatenates the results.
 func eachDeparture(departures []departure, do func(departure) ([]string, error)) ([]string, error) {
 	left := make([][]string, len(departures))
 	var all errgroup.Group

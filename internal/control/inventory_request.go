@@ -56,7 +56,7 @@ func (s *Service) changeInventoryWithVeto(ctx context.Context, by Caller, ask ap
 	return s.changeChains(ctx, by, wanted, ask, veto)
 }
 
-// changeChains is changeInventoryWithVeto for wanted, the chains of ask.Inventory.
+// changeChains validates and applies an inventory change; wanted is ask.Inventory, parsed. An error from veto stops the change.
 func (s *Service) changeChains(ctx context.Context, by Caller, wanted []topology.Chain, ask api.InventoryRequest,
 	veto func([]api.Finding) error) (api.InventoryChange, error) {
 	state := s.watcher.State()

@@ -10,8 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Leave releases the products that cannot be managed without a host: that of its MySQL server, or all if its watcher is needed for a
-// majority. They stay in the inventory, so web servers keep their master. After a reply no plan of theirs is open.
+// Leave prepares a host's departure: it sets mode observe and switches semi-sync off for the product of the host's MySQL server, or for
+// all products if the majority needs its watcher. They stay in the inventory, so web servers keep their master. After a reply none of them
+// has an open plan.
 func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (api.LeaveReply, error) {
 	if err := s.watcher.Confirm(ctx); err != nil { // a deposed leader may name a former master
 		return api.LeaveReply{}, InternalError(err)
@@ -42,7 +43,7 @@ func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (a
 	return reply, nil
 }
 
-// dependOn returns the products that depend on the server with the UUID, or without one on the calling watcher.
+// dependOn returns the products that depend on the MySQL server with this UUID or, if uuid is empty, on the calling watcher.
 func (s *Service) dependOn(ctx context.Context, by Caller, uuid string) (reply api.LeaveReply, products []*journal.Product, err error) {
 	if uuid != "" {
 		p, server, err := s.callingServer(by, uuid)

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// Passwords returns the newest passwords of a product. Former ones stay here: they may be those of other products.
+// Passwords returns a product's newest MySQL passwords. It never returns former ones, because other products may still use them.
 func (s *Service) Passwords(ctx context.Context, product string) (api.PasswordsReply, error) {
 	if err := s.watcher.Confirm(ctx); err != nil {
 		return api.PasswordsReply{}, err
@@ -29,8 +29,7 @@ func newPasswordSet() journal.PasswordSet {
 	return set
 }
 
-// foundPasswords gives a product passwords of its own if the host has its first MySQL server.
-// While a watcher would not know them, it gets none.
+// foundPasswords generates a new product's own MySQL passwords when its first server enrolls, unless a watcher is too old to use them.
 func (s *Service) foundPasswords(ctx context.Context, by Caller, product string, host journal.Host) error {
 	state := s.watcher.State()
 	if _, begun := state.FirstServer(product); begun || state.Products[product] != nil || state.Passwords[product].ID != 0 {
@@ -77,7 +76,7 @@ func (s *Service) MayHaveDumpPassword(by Caller, product string) bool {
 	return known
 }
 
-// dumpPassword returns the password that the dump service which sent the report lacks, or nil.
+// dumpPassword returns the dump account's new MySQL password if the reporting dump service does not have it yet, or nil.
 func (s *Service) dumpPassword(product string, report wire.Report) *wire.Password {
 	own := s.watcher.State().Passwords[product]
 	if own.ID == 0 || s.installation == nil || report.Password == nil || *report.Password == wire.PasswordID(own.ID) {
@@ -86,7 +85,7 @@ func (s *Service) dumpPassword(product string, report wire.Report) *wire.Passwor
 	return &wire.Password{ID: wire.PasswordID(own.ID), User: s.installation.Settings().Dump.User, Password: own.Sets[0][journal.DumpAccount]}
 }
 
-// rotationFindings warns of a rotation that was not finished.
+// rotationFindings returns a Doctor warning if a password rotation of the product is unfinished.
 func (s *Service) rotationFindings(product string) []api.Finding {
 	if !s.watcher.State().Passwords[product].Rotating {
 		return nil

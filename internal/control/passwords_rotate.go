@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Accounts works with failoverd's MySQL accounts.
+// Accounts checks and changes the passwords of failoverd's MySQL accounts on a server, and ends their sessions.
 type Accounts interface {
 	// UnawareWatchers returns the watchers that would not use a product's own passwords, and those that have not said.
 	UnawareWatchers() (outdated, unheard []string)
@@ -62,14 +62,14 @@ func (s *Service) RotatePasswords(ctx context.Context, by Caller, product string
 	return r.Rotation, err
 }
 
-// waitError says what a rotation waits for.
+// waitError means that a password rotation cannot continue yet. Its text says what the rotation waits for.
 type waitError string
 
 func (w waitError) Error() string { return string(w) }
 
 func waitf(format string, args ...any) error { return waitError(fmt.Sprintf(format, args...)) }
 
-// rotation is one step of RotatePasswords.
+// rotation is the state of one call of RotatePasswords.
 type rotation struct {
 	*Service
 	api.Rotation
@@ -124,7 +124,7 @@ func (r *rotation) step(ctx context.Context) error {
 	return r.finish(ctx)
 }
 
-// look probes the servers, and returns the master.
+// look probes the servers, finds which of failoverd's accounts the master has, and returns the master.
 func (r *rotation) look(ctx context.Context) (master topology.Server, err error) {
 	p, err := r.Product(r.product)
 	if err != nil {
@@ -156,7 +156,7 @@ func (r *rotation) look(ctx context.Context) (master topology.Server, err error)
 	return master, nil
 }
 
-// begin puts new passwords into the journal, unless something would keep them from being used everywhere.
+// begin generates passwords and commits them to the journal. It fails if a watcher or the dump service could not use them.
 func (r *rotation) begin(ctx context.Context, master topology.Server) error {
 	switch outdated, unheard := r.accounts.UnawareWatchers(); {
 	case len(outdated) > 0:
@@ -193,7 +193,7 @@ func (r *rotation) as(account journal.Account, password string) api.Account {
 	return api.Account{User: r.settings.Account(account).User, Password: password}
 }
 
-// accepted returns the account with the password that it has at the master.
+// accepted tries the account's known passwords at the master, and returns the credentials that log in.
 func (r *rotation) accepted(ctx context.Context, master topology.Server, account journal.Account) (api.Account, error) {
 	for _, password := range r.own.Of(account) {
 		if in, err := r.accounts.LogsIn(ctx, master, r.as(account, password)); err != nil {
@@ -208,7 +208,7 @@ func (r *rotation) accepted(ctx context.Context, master topology.Server, account
 			user, r.product)
 }
 
-// changeAt gives the master the new passwords that it lacks.
+// changeAt sets the new password at the master for each account that does not have it yet.
 func (r *rotation) changeAt(ctx context.Context, master topology.Server) error {
 	for _, account := range r.present {
 		now, err := r.accepted(ctx, master, account)
@@ -232,7 +232,7 @@ func (r *rotation) changeAt(ctx context.Context, master topology.Server) error {
 	return nil
 }
 
-// clear ends what has logged in at a server with a former password. The replicas go first, so that their links are no longer among it.
+// clear ends a server's sessions that logged in with an old password. Its replicas reconnect first, so replication is not cut.
 func (r *rotation) clear(ctx context.Context, server topology.Server) error {
 	if why := cmp.Or(r.awaitsReplacement(server), whyNotClear(r.seen, server), r.backupsNeed(server)); why != "" {
 		return waitError(why)
@@ -277,7 +277,7 @@ func (r *rotation) checkLogins(ctx context.Context, server topology.Server) erro
 	return nil
 }
 
-// relink has the controller reconnect the replicas of a server, which gives their links the new password.
+// relink runs a plan that reconnects the replicas of source with the new replication password.
 func (r *rotation) relink(ctx context.Context, source topology.Server) error {
 	plan := promote.ForNewPassword(r.seen, source, r.by.Actor)
 	if plan == nil {
@@ -305,7 +305,7 @@ func (r *rotation) relink(ctx context.Context, source topology.Server) error {
 		WithHelp("\"failoverd topology %s\" shows their links. Remove the cause, and give the same command again", r.product)
 }
 
-// finish checks all servers once more, and ends the rotation. One of the ended sessions may have set a password of its own choice.
+// finish checks the logins at all servers again and ends the rotation. A session that was killed may have set another password.
 func (r *rotation) finish(ctx context.Context) error {
 	servers := r.seen.Chain.Servers
 	failures := make([]error, len(servers))

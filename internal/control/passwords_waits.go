@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// whyNotChangeAccounts says why the master would not commit an ALTER USER at once. While one waits, nobody can log in.
+// whyNotChangeAccounts returns why an ALTER USER would not commit at once at the master, or "". While one waits, nobody can log in.
 func whyNotChangeAccounts(seen *topology.Assessment) string {
 	master := seen.Chain.Master()
 	switch facts, _ := seen.Facts(master); {
@@ -24,7 +24,7 @@ func whyNotChangeAccounts(seen *topology.Assessment) string {
 	return seen.CommitsHang()
 }
 
-// whyNotClear says why the server's sessions cannot be ended now, or why one of its replicas could not log in again.
+// whyNotClear returns why the server's sessions cannot be ended now, or why one of its replicas could not log in again, or "".
 func whyNotClear(seen *topology.Assessment, server topology.Server) string {
 	if facts, _ := seen.Facts(server.Name); facts == nil || !seen.Up(server.Name) {
 		return fmt.Sprintf("%s does not answer (%s): start it, replace it, or remove it with \"failoverd host remove %[1]s\"", server.Name,
@@ -46,7 +46,7 @@ func whyNotClear(seen *topology.Assessment, server topology.Server) string {
 	return ""
 }
 
-// awaitsReplacement says that a server does not answer because another host is about to take its place.
+// awaitsReplacement returns a message if the server is down and waits to be replaced by another host, or "".
 func (r *rotation) awaitsReplacement(server topology.Server) string {
 	if r.seen.Up(server.Name) {
 		return ""
@@ -65,7 +65,7 @@ func (r *rotation) awaitsReplacement(server topology.Server) string {
 	return ""
 }
 
-// whyNotLinked says why a server's link does not log in at its source.
+// whyNotLinked returns why the replica's I/O thread is still connecting to its source, or "" if it is not.
 func whyNotLinked(seen *topology.Assessment, server topology.Server) string {
 	facts, _ := seen.Facts(server.Name)
 	if facts == nil || facts.Link == nil || facts.Link.IO != topology.Connecting {
@@ -101,7 +101,7 @@ func (r *rotation) dumpService() *api.Copies {
 	return nil
 }
 
-// dumpServiceLacks says that a running dump service has not stored the new password yet.
+// dumpServiceLacks returns a message if a running dump service has not stored the new password yet, or "".
 func (r *rotation) dumpServiceLacks() string {
 	dump := r.dumpService()
 	if dump == nil || dump.Password != nil && *dump.Password == wire.PasswordID(r.ID) {
@@ -111,7 +111,7 @@ func (r *rotation) dumpServiceLacks() string {
 		dump.Server)
 }
 
-// backupsNeed says why ending the server's sessions would disturb the backups.
+// backupsNeed returns why ending the server's sessions now would disturb the backups, or "".
 func (r *rotation) backupsNeed(server topology.Server) string {
 	p, dump := r.watcher.State().Products[r.product], r.dumpService()
 	switch {

@@ -93,7 +93,7 @@ func (s *Service) runRequest(ctx context.Context, by Caller, product string, o p
 	}
 }
 
-// advice is Request.Advice for what the watchers see of the product now.
+// advice returns help text that says how to make request r in the product's current state, or why it is not possible now.
 func (s *Service) advice(ctx context.Context, p *journal.Product, r promote.Request) string {
 	live, err := s.watcher.Live(ctx, p.Chain.Product, false)
 	if err != nil {

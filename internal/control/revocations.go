@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// Members tells what this watcher has learned from its connections to the members of the cluster.
+// Members reports the certificates and releases of the watchers in the Raft cluster, as seen on this watcher's connections.
 type Members interface {
 	// Certificates returns the certificate that each member showed last, by its ID. A member that never answered is missing.
 	Certificates() map[string]pki.Identity
@@ -20,7 +20,7 @@ type Members interface {
 	Outdated() []string
 }
 
-// CredentialOf returns a certificate as the journal remembers it.
+// CredentialOf converts a certificate's identity to the form that the journal stores.
 func CredentialOf(i pki.Identity) journal.Credential {
 	return journal.Credential{Role: i.Role, Name: i.Name, Products: i.Products, Key: i.Key, Since: i.Since, Expires: i.Expires,
 		Authority: i.Authority}
@@ -34,7 +34,7 @@ func (c Caller) Credential() *journal.Credential {
 	return new(CredentialOf(c.Identity))
 }
 
-// isValid reports whether what a certificate has issued still counts: it is not revoked, and this watcher trusts its CA. Nil is valid.
+// isValid reports whether a certificate is unrevoked and from a CA that this watcher trusts. It is true for nil.
 func (s *Service) isValid(c *journal.Credential) bool {
 	return c == nil || (s.authorities == nil || slices.Contains(s.authorities, c.Authority)) && !s.watcher.State().IsRevoked(*c)
 }
@@ -44,8 +44,8 @@ func (s *Service) Revocations() []journal.Revocation {
 	return append([]journal.Revocation{}, s.watcher.State().Revocations...)
 }
 
-// Revoke takes the access of certificates back, and ends the sessions and links that they issued. seen are the certificates that
-// this watcher's callers have shown.
+// Revoke revokes certificates, and ends the panel sessions and login links that they issued. seen lists the certificates that clients have
+// presented to this watcher.
 func (s *Service) Revoke(ctx context.Context, by Caller, ask api.RevokeRequest, seen []Contact) (api.RevokeReply, error) {
 	if err := checkRevokeRequest(ask); err != nil {
 		return api.RevokeReply{}, err
@@ -99,10 +99,10 @@ func checkRevokeRequest(ask api.RevokeRequest) error {
 	return nil
 }
 
-// isName reports whether a text can stand for somebody in one line of the history.
+// isName reports whether text is a printable, one-line name that can appear in the history.
 func isName(text string) bool { return printable.CheckName(text) == nil }
 
-// knownCredentials returns the certificates that were seen, and those that issued a session or a link.
+// knownCredentials returns the certificates that clients have presented, and those that issued a panel session or a login link.
 func knownCredentials(state *journal.State, seen []Contact) []journal.Credential {
 	var known []journal.Credential
 	for _, contact := range seen {
@@ -136,7 +136,7 @@ func revokeReply(r journal.Revocation, known []journal.Credential, sessions []jo
 	return reply
 }
 
-// checkMembers refuses a revocation that would cut a member of the cluster off, or that a member would not obey.
+// checkMembers refuses a revocation that would lock a watcher out of the Raft cluster, or that an old watcher would not enforce.
 func (s *Service) checkMembers(r journal.Revocation) error {
 	var shown map[string]pki.Identity
 	if s.members != nil {

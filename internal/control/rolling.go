@@ -114,7 +114,7 @@ func (s *Service) LastRollingRestart(ctx context.Context, product string) (api.R
 	return s.rollingOf(p, live), nil
 }
 
-// rollingOf adds to a product's rolling restart what it waits for.
+// rollingOf returns the status of a product's rolling restart, with what it is waiting for.
 func (s *Service) rollingOf(p *journal.Product, live Live) api.Rolling {
 	r := api.Rolling{Rolling: *p.Rolling}
 	switch {
@@ -127,7 +127,7 @@ func (s *Service) rollingOf(p *journal.Product, live Live) api.Rolling {
 	return r
 }
 
-// unfinishedRolling is the rolling restart for the status, nil unless one runs or has stopped.
+// unfinishedRolling returns the status of a product's rolling restart if it is running or stopped, or nil.
 func (s *Service) unfinishedRolling(p *journal.Product, live Live) *api.Rolling {
 	if !p.Rolling.Unfinished() {
 		return nil
@@ -135,7 +135,7 @@ func (s *Service) unfinishedRolling(p *journal.Product, live Live) *api.Rolling 
 	return new(s.rollingOf(p, live))
 }
 
-// CancelRollingRestart ends a rolling restart for good. The controller brings the server back that is out of rotation for it.
+// CancelRollingRestart cancels a rolling restart. The controller returns the server that was taken out of rotation for it.
 func (s *Service) CancelRollingRestart(ctx context.Context, by Caller, product string) error {
 	for try := 1; ; try++ {
 		p, err := s.Product(product)

@@ -78,7 +78,7 @@ func (w *WebServers) webServerSwitches(p promotion) []webServerSwitch {
 	return out
 }
 
-// finishedRollouts returns a summary of switch times for each promotion that all web servers have followed, or that is rolloutTimeout old.
+// finishedRollouts returns how fast the web servers switched, for each promotion that all have followed or that is rolloutTimeout old.
 func (w *WebServers) finishedRollouts(now time.Time) []journal.Moved {
 	w.mu.Lock()
 	defer w.mu.Unlock()

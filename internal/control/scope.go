@@ -10,18 +10,18 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// Sees reports whether the caller's certificate is valid for the product. What has no product, as "", needs one for all.
+// Sees reports whether the caller's certificate covers the product. The product "" needs a certificate for all products.
 func (c Caller) Sees(product string) bool { return c.Identity.Covers(product) }
 
 // isBound reports whether the caller's certificate is for some products only.
 func (c Caller) isBound() bool { return len(c.Identity.Products) > 0 }
 
-// seen returns the names that the caller sees.
+// seen returns those of the products that the caller's certificate covers.
 func (c Caller) seen(products []string) []string {
 	return slices.DeleteFunc(slices.Clone(products), func(name string) bool { return !c.Sees(name) })
 }
 
-// seenOf returns the entries of a map by product that the caller sees.
+// seenOf returns the entries of all, a map by product name, whose products the caller's certificate covers.
 func seenOf[V any](by Caller, all map[string]V) map[string]V {
 	if !by.isBound() {
 		return all
@@ -42,7 +42,7 @@ func (s *Service) stateFor(by Caller) *journal.State {
 		History: slices.DeleteFunc(slices.Clone(state.History), hidden), Earlier: slices.DeleteFunc(slices.Clone(state.Earlier), hidden)}
 }
 
-// StatusFor is Status without what the caller may not see.
+// StatusFor returns the status of the cluster and of the matching products that the caller's certificate covers.
 func (s *Service) StatusFor(ctx context.Context, by Caller, wanted api.Filter) api.Status {
 	if !by.isBound() {
 		return s.Status(ctx, wanted)
@@ -56,14 +56,14 @@ func (s *Service) StatusFor(ctx context.Context, by Caller, wanted api.Filter) a
 	return status
 }
 
-// BrakeFor is Brake without the names of products that the caller may not see.
+// BrakeFor returns the state of the global failover brake, naming only the products that the caller may see.
 func (s *Service) BrakeFor(by Caller) api.Brake {
 	brake := s.Brake()
 	brake.Failed = by.seen(brake.Failed)
 	return brake
 }
 
-// FollowersFor is WebServers.List without what the caller may not see.
+// FollowersFor returns the status of the web servers, limited to the products that the caller may see.
 func (s *Service) FollowersFor(by Caller, product string, brief bool) api.Followers {
 	out := s.WebServers.List(product, brief, s.clock.Now())
 	if !by.isBound() {
@@ -80,7 +80,7 @@ func (s *Service) FollowersFor(by Caller, product string, brief bool) api.Follow
 	return out
 }
 
-// ReportFollower is WebServers.Report without what the report says of products that the caller is not for.
+// ReportFollower stores a web server's report, without the parts about products that the caller's certificate does not cover.
 func (s *Service) ReportFollower(by Caller, who FollowerID, report wire.Report) error {
 	if by.isBound() {
 		if report.Products = by.seen(report.Products); len(report.Products) == 0 {

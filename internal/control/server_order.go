@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// inPresentOrder returns the wanted chains with their known servers in the order that they have now. A promotion moves the old
-// master to the end, and the file from before it must not move it back. A file that has today's seats may still reorder the slaves.
+// inPresentOrder returns the wanted chains with known servers in their current order. A promotion moves the old master to the end, and an
+// inventory file from before must not move it back. A file with the current seats may still reorder the slaves.
 func inPresentOrder(state *journal.State, wanted []topology.Chain) []topology.Chain {
 	wanted = slices.Clone(wanted)
 	for i, want := range wanted {

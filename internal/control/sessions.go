@@ -38,8 +38,8 @@ func (s *Service) CreateLink(ctx context.Context, by Caller, ask api.LinkRequest
 	return api.LinkReply{URL: strings.TrimSuffix(own, "/") + path, Path: path, Until: until}, nil
 }
 
-// Grant returns the session that a link of this caller opens, and how long it lasts. It refuses more than the caller's certificate
-// allows, and a product that is not one of products.
+// Grant returns the panel session that a login link from this caller would open, and its duration. It refuses more rights than
+// the caller's certificate has, and a product that is not in products.
 func Grant(by Caller, ask api.LinkRequest, products []string) (session journal.Session, lasts time.Duration, err error) {
 	most := journal.Admin
 	if by.Identity.Role == pki.RoleViewer {

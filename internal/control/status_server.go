@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/trend"
 )
 
-// probeTooOld is the age from which a status probe no longer shows the present. Servers are probed every second.
+// probeTooOld is the age at which a status probe's result is out of date. Servers are probed every second.
 const probeTooOld = 5 * time.Second
 
 // ServerDetails returns a server's replication state, settings, long statements and last hour. Only the statements are read from
@@ -52,8 +52,8 @@ func noServer(chain topology.Chain, name string) error {
 	return api.Errorf(api.NotFound, "%s has no server %q", chain.Product, name).WithHelp("there is %s", strings.Join(names, ", "))
 }
 
-// lastFacts returns the youngest facts that any watcher has of a server, and their age. Unlike the rules, it also takes facts from
-// before the last plan: they are all that is known of a master that died.
+// lastFacts returns the newest probe result that any watcher has of a server, and its age. Unlike the failover rules, it also accepts
+// results from before the last plan: nothing else is known of a master that died.
 func lastFacts(c topology.Case, name string) (facts *topology.Facts, age time.Duration) {
 	for _, view := range c.Views {
 		seen := view.Sightings[name]
@@ -89,7 +89,7 @@ func onOrOff(on bool) string {
 	return "OFF"
 }
 
-// unmetAt returns the requirements that a server failed when it was last seen: first those that cost it a role, then the advice.
+// unmetAt returns the requirements that a server failed at its last probe: first those that limit its roles, then advisory ones.
 func unmetAt(c topology.Case, name string) []api.UnmetRequirement {
 	known := map[string]topology.Facts{}
 	for _, member := range c.Chain.Servers {

@@ -13,16 +13,16 @@ import (
 // ActivityFunc reads the statements and transactions that have lasted for at least long at a server.
 type ActivityFunc func(ctx context.Context, server topology.Server, long time.Duration) (topology.Activity, error)
 
-// longFrom is the age from which a statement or a transaction is listed.
+// longFrom is how long a statement or transaction must have run to be listed in a server's details.
 const longFrom = 2 * time.Second
 
-// newActivityCache returns the readings that all viewers share. A read that timed out may leave its connection at the server, so
-// the next one comes much later.
+// newActivityCache returns the cache of servers' long-running sessions, shared by all viewers. It waits long after a timeout, because that
+// read may have left its connection open at the server.
 func newActivityCache() *memo.Cache[topology.Activity] {
 	return &memo.Cache[topology.Activity]{Every: 2 * time.Second, Retry: 30 * time.Second, Timeout: 3 * time.Second, Wait: time.Second}
 }
 
-// whyNotReadActivity says why a server must be spared one more connection now. It is empty when the server may be asked.
+// whyNotReadActivity returns why failoverd must not open another connection now to list the server's long sessions, or "" if it may.
 func whyNotReadActivity(d api.ServerDetails, facts *topology.Facts, open *promote.Progress) string {
 	switch {
 	case !d.Server.Up:
@@ -39,7 +39,7 @@ func whyNotReadActivity(d api.ServerDetails, facts *topology.Facts, open *promot
 	return ""
 }
 
-// activityAt returns the latest reading of a server's long sessions. It has a new one made, unless whyNot gives a reason.
+// activityAt returns a server's long-running statements and transactions. If whyNot is set, it returns the cached ones without a query.
 func (s *Service) activityAt(ctx context.Context, server topology.Server, whyNot string) api.ActivityReading {
 	if s.readActivity == nil {
 		whyNot = "this watcher has no connection for that"

@@ -13,10 +13,10 @@ import (
 	"github.com/failoverd/failoverd/internal/trend"
 )
 
-// ViewFunc returns what this watcher's probes last saw of a product. It asks no server.
+// ViewFunc returns this watcher's latest probe results for a product, without probing.
 type ViewFunc func(product string) topology.View
 
-// trends holds the last hour of every product, in memory only.
+// trends keeps the last hour of every product's replication lag and commit rate, in memory only.
 type trends struct {
 	mu     sync.Mutex
 	chains map[string]*trend.Chain
@@ -29,7 +29,7 @@ func (s *Service) KeepTrends(ctx context.Context, view ViewFunc) {
 	}
 }
 
-// RecordTrends adds the present lag and commit rate of every server to the last hour.
+// RecordTrends adds one sample of every server's replication lag and commit rate to the last hour's trends.
 func (s *Service) RecordTrends(view ViewFunc) {
 	products := s.watcher.State().Products
 	for name, p := range products {
@@ -41,7 +41,7 @@ func (s *Service) RecordTrends(view ViewFunc) {
 	maps.DeleteFunc(s.trends.chains, func(name string, _ *trend.Chain) bool { return products[name] == nil })
 }
 
-// with calls use with the records of a product, which it must not keep.
+// with calls use with a product's trend data, under the lock. use must not keep the pointer.
 func (t *trends) with(product string, use func(*trend.Chain)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -84,7 +84,7 @@ func trendsOf(t trend.Trend, now time.Time) api.Trends {
 	return api.Trends{LagSeconds: seriesOf(&t.Lag, now), CommitsPerSecond: seriesOf(&t.Commits, now)}
 }
 
-// seriesOf rounds the values to tenths, which is more exact than probes a second apart can tell.
+// seriesOf converts a time series for the API. It rounds to tenths: probes one second apart are no more exact.
 func seriesOf(s *trend.Series, now time.Time) api.Series {
 	out := api.Series{Current: s.Current(now), Peaks: s.Peaks(now), StepMs: trend.Step.Milliseconds()}
 	for _, value := range append([]*float64{out.Current}, out.Peaks...) {

@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// stopRemembered is how long a server that was allowed to stop gets no new duty, should it go on running.
+	// stopRemembered is how long a server that was allowed to stop gets no new role, in case it keeps running.
 	stopRemembered = 10 * time.Second
 	// stopBegins is how long such a server may take to stop answering.
 	stopBegins = 2 * time.Second
 )
 
-// Stops tracks the servers that have announced their stop to this watcher, and lets them hand over one at a time.
+// Stops tracks the servers that have announced a shutdown of mysqld, and lets those of one product hand over their roles one at a time.
 type Stops struct {
 	clock Clock
 
@@ -29,7 +29,7 @@ type productStops struct {
 	byServer map[string]stop
 }
 
-// stop is the announcement of one run of mysqld.
+// stop records that one mysqld process has announced its shutdown.
 type stop struct {
 	process  string
 	answered time.Time // zero while the server waits for the answer
@@ -39,7 +39,7 @@ func newStops(clock Clock) *Stops {
 	return &Stops{clock: clock, byProduct: map[string]*productStops{}, changed: make(chan struct{})}
 }
 
-// Stopping returns the processes that are about to stop, by server. It is topology.Case.Stopping.
+// Stopping returns the mysqld processes of a product that are about to stop, by server name.
 func (s *Stops) Stopping(product string) map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,8 +59,8 @@ func (s *Stops) Stopping(product string) map[string]string {
 	return processes
 }
 
-// announce notes that a process is about to stop, and waits up to timeout until no other server of the product hands over.
-// alone says whether that came about. The caller calls answered in either case.
+// announce records that a mysqld is about to stop, and waits up to timeout until no other server of the product is handing over. alone is
+// false after a timeout. The caller must call answered in either case.
 func (s *Stops) announce(ctx context.Context, product, server, process string, timeout time.Duration) (alone bool, answered func()) {
 	s.mu.Lock()
 	of := s.byProduct[product]
@@ -88,7 +88,8 @@ func (s *Stops) announce(ctx context.Context, product, server, process string, t
 	}
 }
 
-// lingers says that a server was allowed to stop a moment ago and still answers. A plan that counted on it would fail.
+// lingers reports whether a server other than except was just allowed to stop and still answers. A plan that relied on it would
+// fail.
 func (s *Stops) lingers(p *topology.Assessment, except string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

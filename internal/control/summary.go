@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// summarizer has what the summaries of all products share. It reads the history once for all of them.
+// summarizer builds the plain-language summary in each product's status. It reads the history once for all products.
 type summarizer struct {
 	state          *journal.State
 	pasts          map[string][]*journal.Entry
@@ -25,7 +25,7 @@ type summarizer struct {
 	heardDumps bool
 }
 
-// newSummarizer takes the watchers from a status, whose products need not be set.
+// newSummarizer returns a summarizer for the journal's state. It uses only the watchers of status, not its products.
 func (s *Service) newSummarizer(state *journal.State, status api.Status, now time.Time) summarizer {
 	out := summarizer{state: state, pasts: state.Pasts(), silentWatchers: status.Answering().Missing(), voters: status.Voters(),
 		leads: status.Leads, braked: state.BrakedProducts(now),
@@ -36,7 +36,7 @@ func (s *Service) newSummarizer(state *journal.State, status api.Status, now tim
 	return out
 }
 
-// rehearse sets the readiness of a product, and the older fields that repeat it.
+// rehearse sets p.Readiness, which says what would happen if each server failed now, and the older API fields derived from it.
 func (s summarizer) rehearse(p *api.Product, seen *topology.Assessment) {
 	p.Readiness = promote.Rehearse(seen, promote.Conditions{Watchers: s.voters, Open: p.Open, Braked: s.braked(p.Name)})
 	for i, r := range p.Readiness {
@@ -70,7 +70,7 @@ func (s summarizer) of(p api.Product, seen *topology.Assessment) *api.Summary {
 	return new(summary.Of(situation))
 }
 
-// backups says what is wrong with a product's backups. c is nil if no dump service has reported to this watcher.
+// backups classifies a product's backups as working, missing or failing. c is nil if no dump service has reported to this watcher.
 func (s summarizer) backups(c *api.Copies) summary.Backups {
 	if c == nil && s.heardDumps {
 		return summary.Backups{State: summary.BackupsNoService}

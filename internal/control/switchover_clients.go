@@ -23,7 +23,7 @@ const (
 	maxNamedClients = 10
 )
 
-// clientNotes says which clients of the master a switchover would leave behind.
+// clientNotes returns warnings that name the master's clients which would not follow a switchover.
 func (s *Service) clientNotes(ctx context.Context, product string) []string {
 	p, err := s.Product(product)
 	if err != nil || s.readClients == nil {
@@ -39,8 +39,8 @@ func (s *Service) clientNotes(ctx context.Context, product string) []string {
 	return judgeClients(master.Name, clients, s.WebServers.List(product, true, s.clock.Now()))
 }
 
-// judgeClients sorts clients by whether their host runs a follower. The server sees no difference between a follower's proxy and
-// an application beside it.
+// judgeClients returns notes that group the master's clients by whether their host runs a follower, which would move them at a
+// switchover. MySQL cannot tell a follower's proxy from an application on the same host.
 func judgeClients(master string, clients []topology.Clients, followers api.Followers) (notes []string) {
 	var behind, unknown, beside []string
 	for _, c := range clients {

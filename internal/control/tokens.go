@@ -30,7 +30,7 @@ func (s *Service) CreateToken(ctx context.Context, by Caller, ask api.TokenReque
 	return s.createToken(ctx, by, ask, nil)
 }
 
-// checkTokenRequest returns the roles and the life of the token that is asked for.
+// checkTokenRequest validates a request for an enrollment token, and returns the token's roles and lifetime.
 func checkTokenRequest(ask api.TokenRequest) (roles []journal.HostRole, life time.Duration, err error) {
 	roles, err = api.ParseHostRoles(ask.Roles)
 	if err != nil {
@@ -51,7 +51,7 @@ func checkTokenRequest(ask api.TokenRequest) (roles []journal.HostRole, life tim
 	return roles, life, nil
 }
 
-// createToken commits a token. replaces is nil for a new host.
+// createToken commits a new enrollment token to the journal. replaces is the host that it replaces, or nil for a new host.
 func (s *Service) createToken(ctx context.Context, by Caller, ask api.TokenRequest, replaces *journal.Replaced) (api.TokenInfo, error) {
 	roles, life, err := checkTokenRequest(ask)
 	if err != nil {
@@ -82,7 +82,7 @@ func (s *Service) Tokens() []api.TokenInfo {
 	return out
 }
 
-// RevokeToken takes a token back. A host that has used it keeps its certificates, but can no longer repeat its enrollment.
+// RevokeToken revokes an enrollment token. A host that has used it keeps its certificates, but cannot repeat its enrollment.
 func (s *Service) RevokeToken(ctx context.Context, by Caller, id string) error {
 	tokens := s.watcher.State().Tokens
 	at := slices.IndexFunc(tokens, func(t journal.Token) bool { return t.ID() == id })

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// WebServers tracks which config each web server uses. It is in memory only: after a watcher restarts, new reports refill it.
+// WebServers tracks which config each web server uses. It is in memory only: after a watcher restarts, new reports rebuild it.
 type WebServers struct {
 	feed Feed // nil when no config is served
 

@@ -17,18 +17,19 @@ import (
 )
 
 const (
-	// quickDrain is how long the next poll waits for running work to end. A poll that is broken off to say "ready" costs a new connection.
+	// quickDrain is how long the next poll waits for clients to drain. Interrupting a poll to report "ready" costs a new connection.
 	quickDrain = 50 * time.Millisecond
-	// unknownRouteRest is how long a watcher is left alone that makes no announcements, as those of older releases.
+	// unknownRouteRest is the backoff for a watcher that serves no announcements, such as one of an older release.
 	unknownRouteRest = 30 * time.Second
-	// maxAnnouncements limits the size of an answer, in bytes.
+	// maxAnnouncements limits the size of a watcher's response.
 	maxAnnouncements = 1 << 20
 )
 
-// errNoAnnouncements means that a watcher answered, and refused the request for announcements or does not know it.
+// errNoAnnouncements means that a watcher refused the request for switchover announcements, or does not support it.
 var errNoAnnouncements = errors.New("the watcher makes no announcements to this follower")
 
-// listenForSwitchovers obeys the announcements of all watchers until ctx ends, and returns when nothing is held any more.
+// listenForSwitchovers polls all watchers for announced switchovers and holds clients for them, until ctx ends. It returns when all holds
+// are released.
 func listenForSwitchovers(ctx context.Context, cfg Config, configs *source.Source, h *holds) {
 	defer h.wait()
 	id, machine := identity(cfg)
@@ -40,7 +41,7 @@ func listenForSwitchovers(ctx context.Context, cfg Config, configs *source.Sourc
 	})
 }
 
-// listener polls one watcher for announcements, and tells it for which of them this web server is ready.
+// listener polls one watcher for announced switchovers, and reports for which of them this web server has drained its clients.
 type listener struct {
 	client      *http.Client
 	url         string
@@ -51,7 +52,7 @@ type listener struct {
 	heard       time.Time // of the latest announcement
 }
 
-// run polls until ctx ends. A hold outlasts a watcher that fails: the next leader goes on with the switchover.
+// run polls until ctx ends. A hold continues if the watcher fails, because the next leader continues the switchover.
 func (l *listener) run(ctx context.Context) {
 	var backoff time.Duration
 	for ctx.Err() == nil {
@@ -75,7 +76,7 @@ func (l *listener) run(ctx context.Context) {
 	}
 }
 
-// obey begins the holds, and gives them quickDrain to become ready.
+// obey starts a hold for each announced switchover, and waits up to quickDrain for the clients to drain.
 func (l *listener) obey(ctx context.Context, news []wire.Announcement) {
 	for _, a := range news {
 		l.ask.After, l.heard = max(l.ask.After, a.Number), time.Now()
@@ -99,11 +100,12 @@ func (l *listener) obey(ctx context.Context, news []wire.Announcement) {
 	}
 }
 
+// noteReady records that the clients are drained for this switchover. The next poll reports it.
 func (l *listener) noteReady(a wire.Announcement) {
 	l.ready[a.Product] = max(l.ready[a.Product], a.Number)
 }
 
-// poll waits for the watcher's next announcements. It is interrupted when there is something to tell the watcher.
+// poll long-polls the watcher for new announcements. It is interrupted when a hold becomes ready, so that this can be reported.
 func (l *listener) poll(ctx context.Context) (news []wire.Announcement, interrupted bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wire.AnnouncementsPoll+tellTimeout)
 	defer cancel()

@@ -14,10 +14,10 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// answers names the addresses in cfg.Listen, together, among the targets.
+// answers returns the target name under which reports list the local HTTP API (Config.Listen).
 func (c *Config) answers() string { return "listen " + strings.Join(c.Listen, ", ") }
 
-// answerPrograms tells programs of this machine the newest config until ctx ends.
+// answerPrograms serves the newest config to local programs over HTTP until ctx ends.
 func answerPrograms(ctx context.Context, name string, configs *source.Source, listeners []net.Listener, known *running,
 	logger hclog.Logger) {
 	feed := publish.NewFeed()

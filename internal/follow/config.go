@@ -29,7 +29,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Config is what to follow and what to make of it.
+// Config is follow.yaml: where to get the published config, and which files, sinks and proxies to update from it.
 type Config struct {
 	// StoreURL is where the published config is, as internal/object/s3 reads it. The
 	// caller opens it and sets Store.
@@ -70,7 +70,7 @@ type Config struct {
 	// OnChange is called with each new document, for users in this process.
 	// Calls do not overlap, and documents that were overtaken are skipped.
 	OnChange func(*publish.Document) `yaml:"-"`
-	// Report is how often the watchers are told what the targets run on. Default wire.Every.
+	// Report is how often the watchers are told what the targets run on. Default wire.ReportInterval.
 	Report time.Duration `yaml:"-"`
 	// Noop prints to Out what would change, as unified diffs, and changes nothing.
 	Noop bool `yaml:"-"`
@@ -86,16 +86,14 @@ type Config struct {
 	cacheDirName string
 }
 
-// TLS names PEM files. Empty ones mean the system's CAs, and no client
-// certificate.
+// TLS has the PEM files for connections to the watchers. Empty paths mean the system's CAs and no client certificate.
 type TLS struct {
 	CA   string `yaml:"ca"`
 	Cert string `yaml:"cert"`
 	Key  string `yaml:"key"`
 }
 
-// Target is one thing to keep up to date: a file, which has a template, or another program's own
-// configuration (see Sink).
+// Target is one thing to keep up to date: a file that is rendered from a template, or another program's runtime configuration (see Sink).
 //
 // Check and Reload are run by /bin/sh; {} in them and $FAILOVERD_FILE stand for the file, which is the
 // staged one for Check and the target for Reload.
@@ -105,7 +103,7 @@ type Target struct {
 	Mode     Mode          `yaml:"mode"`     // octal; default: the present file's, or 0644
 	Check    string        `yaml:"check"`    // must succeed before the swap; may be empty
 	Reload   string        `yaml:"reload"`   // run after the swap; may be empty
-	Timeout  time.Duration `yaml:"timeout"`  // of each of the two, and of one visit to a Sink. Default 10s
+	Timeout  time.Duration `yaml:"timeout"`  // of each of the two, and of one sync of a Sink. Default 10s
 	// Run is a program with its arguments, instead of Reload: it is started with the file, and runs as long as the
 	// follower. Signal tells it of a new file; without one it is stopped and started. {} in an argument is the file.
 	Run    []string `yaml:"run"`
@@ -132,7 +130,7 @@ const (
 	defaultQuiet   = time.Second
 	defaultTimeout = 10 * time.Second
 	defaultMode    = fs.FileMode(0o644)
-	// maxDelay keeps a web server that waits from being called one behind, which takes a minute.
+	// maxDelay limits the debounce delay. It is below the minute after which the watchers report a web server as behind.
 	maxDelay = 40 * time.Second
 )
 
@@ -161,10 +159,10 @@ func Load(path string) (Config, error) {
 	return cfg, nil
 }
 
-// maxWarnings is how many paths of one file get a warning.
+// maxWarnings limits the warnings about relative paths in one config file.
 const maxWarnings = 20
 
-// validationError is a value that is wrong, and its place as a YAML path.
+// validationError is an invalid config value, with its YAML path.
 type validationError struct {
 	place string
 	why   string
@@ -229,6 +227,7 @@ func (c *Config) check() *validationError {
 	return nil
 }
 
+// check validates the target. It returns the invalid key and the reason, or two empty strings.
 func (t Target) check() (field, why string) {
 	if t.Splay < 0 || t.Splay > maxDelay {
 		return "splay", fmt.Sprintf("is not a time from 0 to %s", maxDelay)
@@ -251,7 +250,7 @@ func (t Target) check() (field, why string) {
 	return t.checkRun()
 }
 
-// mode returns 0 when none is given.
+// mode parses the configured octal file mode. It returns 0 if none is set.
 func (t Target) mode() (fs.FileMode, error) {
 	if t.Mode == "" {
 		return 0, nil
@@ -263,7 +262,7 @@ func (t Target) mode() (fs.FileMode, error) {
 	return fs.FileMode(mode), nil
 }
 
-// trust reads the keys from their files.
+// trust returns the keys that may sign a config: those in Trust and those in the PublicKeys files.
 func (c *Config) trust() (publish.Trust, error) {
 	trust := c.Trust
 	for _, path := range c.PublicKeys {

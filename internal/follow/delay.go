@@ -10,15 +10,13 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// movesWriter says whether a web server must have the next document at once: some product's writer or epoch is
-// another, or a product came or went.
+// movesWriter reports whether next must be applied at once: a product's writer or epoch has changed, or a product was added or removed.
 func movesWriter(last, next *publish.Document) bool {
 	return len(last.Products) != len(next.Products) || len(movedWriters(last, next)) > 0
 }
 
-// settled waits until nothing has changed for the target's delay, and returns the newest document. While a chain is
-// repaired, readers come and go: one reload is enough for all of that. It waits for nothing when a writer moved
-// since the last document that was applied, and never longer than maxDelay.
+// settled waits until no new config has arrived for the target's delay, and returns the newest. One reload then covers all reader changes
+// of a repair. It returns at once if a writer changed since the last applied config, and never waits longer than maxDelay.
 func (t *target) settled(ctx context.Context, configs feed, head *publish.Head) (*publish.Head, error) {
 	end := time.Now().Add(maxDelay)
 	for t.applied != nil && t.applied != head && !movesWriter(t.applied.Document, head.Document) {
@@ -31,8 +29,8 @@ func (t *target) settled(ctx context.Context, configs feed, head *publish.Head) 
 	return head, nil
 }
 
-// nextWithin waits for a document other than after, and returns after itself when there is none in time. A pause of 0
-// has no end. The error is the context's.
+// nextWithin waits up to pause for a config other than after, and returns after on timeout. A pause of 0 means no timeout. It fails only
+// when ctx ends.
 func nextWithin(ctx context.Context, configs feed, after *publish.Head, pause time.Duration) (*publish.Head, error) {
 	wait, cancel := ctx, context.CancelFunc(func() {})
 	if pause != 0 {
@@ -46,8 +44,8 @@ func nextWithin(ctx context.Context, configs feed, after *publish.Head, pause ti
 	return head, nil
 }
 
-// delay is the target's quiet time, and this web server's part of the splay: always the same one, so that
-// web servers keep their distance from each other.
+// delay returns the quiet time plus this web server's share of the splay. The share is constant, so that web servers never reload
+// together.
 func delay(cfg Config, t Target) time.Duration {
 	quiet := cmp.Or(cfg.Quiet, defaultQuiet)
 	if t.Splay == 0 {

@@ -29,10 +29,11 @@ const (
 	retryMax = time.Minute
 )
 
-// Run follows until ctx ends. It starts from the last good copy in the cache
-// directory, and retries a target that fails, with backoff. A reload under
-// way is finished before Run returns. Everything goes on while the proxies wait for open transactions. Then supervised commands
-// stop first, for they may need the proxies to the end. The error is one of the configuration.
+// Run keeps all targets and proxies up to date until ctx ends. It starts from the cached config, and retries a failed target with backoff.
+// It fails only for an invalid configuration.
+//
+// At shutdown, everything keeps running while the proxies wait for open transactions. Supervised commands stop next, because they may need
+// the proxies to the end. A reload in progress is completed.
 func Run(ctx context.Context, cfg Config, logger hclog.Logger) error {
 	if cfg.Noop {
 		return RunOnce(ctx, cfg, logger)
@@ -105,9 +106,8 @@ func Run(ctx context.Context, cfg Config, logger hclog.Logger) error {
 	return nil
 }
 
-// RunOnce asks every source once and applies the newest document to every
-// target; with cfg.Noop it only prints what would change. When no source
-// answers it applies the last good copy, and says so in its error.
+// RunOnce fetches the newest config once and applies it to every target; with cfg.Noop it only prints what would change. If no store or
+// watcher responds, it applies the cached config and returns an error that says so.
 func RunOnce(ctx context.Context, cfg Config, logger hclog.Logger) error {
 	configs, err := NewSource(cfg, logger)
 	if err != nil {
@@ -144,8 +144,7 @@ func RunOnce(ctx context.Context, cfg Config, logger hclog.Logger) error {
 	return errors.Join(errs...)
 }
 
-// follow keeps one target at the newest document. Targets wait for nothing of
-// each other, so a reload that hangs delays only its own.
+// follow applies each new config to one target until ctx ends. Targets are independent, so a hanging reload delays only its own.
 func follow(ctx context.Context, configs *source.Source, t *target, logger hclog.Logger) {
 	if _, sink := t.sink(); sink != nil {
 		(&tender{target: t, sink: sink, configs: configs, logger: logger}).run(ctx)
@@ -178,7 +177,7 @@ func applyAndRecord(ctx context.Context, t *target, head *publish.Head, logger h
 	return t.record(head, time.Since(start), changes, err, logger)
 }
 
-// record tells the reports, the state file and the log how the target was brought to head. It returns err with the target's name.
+// record writes the result of applying head to the status report, the state file and the log. It returns err with the target's name.
 func (t *target) record(head *publish.Head, took time.Duration, changes []string, err error, logger hclog.Logger) error {
 	if err == nil && t.applied == head && len(changes) == 0 {
 		return nil // it was only looked at again

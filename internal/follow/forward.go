@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// forward leads a proxy until ctx ends. It is a target among others: each config is applied at once and reported. A port
-// that cannot be opened is tried again, with backoff.
+// forward runs one proxy until ctx ends: it applies each config at once and reports the result, as for any target. It retries a port that
+// cannot be opened, with backoff.
 func forward(ctx context.Context, configs *source.Source, cfg proxy.Config, p *proxy.Proxy, known *running, logger hclog.Logger) {
 	backoff := retryMin
 	var head *publish.Head
@@ -42,7 +42,7 @@ func forward(ctx context.Context, configs *source.Source, cfg proxy.Config, p *p
 	}
 }
 
-// previewProxies prints where connections would go.
+// previewProxies prints the servers that each proxy port would connect to, for a dry run.
 func previewProxies(cfg Config, d *publish.Document, out io.Writer) error {
 	var failed []error
 	for _, c := range cfg.Proxies {
@@ -57,7 +57,7 @@ func previewProxies(cfg Config, d *publish.Document, out io.Writer) error {
 	return errors.Join(failed...)
 }
 
-// checkProxies says where in the file something is wrong with them, and what.
+// checkProxies validates the proxies, and rejects a port that is used twice.
 func (c *Config) checkProxies() *validationError {
 	ports := map[string]bool{}
 	for i, p := range c.Proxies {

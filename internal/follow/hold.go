@@ -22,7 +22,7 @@ type Holder interface {
 // releaseTimeout limits one call of a Holder's release.
 const releaseTimeout = 2 * time.Second
 
-// holds begins and ends the holds of all Holders. A product has one hold at a time.
+// holds starts and releases the switchover holds of all Holders. A product has one hold at a time.
 type holds struct {
 	holders map[string]Holder // by the target's name
 	running *running
@@ -32,15 +32,15 @@ type holds struct {
 	latest map[string]*hold // by product
 }
 
-// hold is what one announcement causes.
+// hold is the pause of one product's client connections for one announced switchover.
 type hold struct {
 	end   context.CancelFunc
 	ready chan struct{} // closed when no Holder waits for running work any more
 	over  chan struct{} // closed when all Holders have released
 }
 
-// obey ends the product's present hold and, unless the announcement is withdrawn, begins the next. It does not wait. The returned channel
-// is closed when the switchover need not wait for this web server any more.
+// obey ends the product's current hold and, unless the announcement is withdrawn, starts a new one. It does not block. The returned
+// channel is closed when the switchover no longer needs to wait for this web server.
 func (h *holds) obey(ctx context.Context, a wire.Announcement) (ready <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -72,13 +72,13 @@ func (h *holds) obey(ctx context.Context, a wire.Announcement) (ready <-chan str
 	return next.ready
 }
 
-// concerns says whether the config still leads to the master that hands over, or to an earlier one.
+// concerns reports whether d is from before the announced switchover: its writer is the outgoing master or an earlier one.
 func concerns(a wire.Announcement, d *publish.Document) bool {
 	p, published := d.Products[a.Product]
 	return published && p.Epoch <= a.Epoch
 }
 
-// hold has one Holder hold until its target runs on a later epoch or ctx ends. It calls drained when the wait for running work is over.
+// hold holds one target's clients until the target has a later epoch or ctx ends. It calls drained when the drain has ended.
 func (h *holds) hold(ctx context.Context, target string, holder Holder, d *publish.Document, a wire.Announcement, drainEnds time.Time,
 	drained func()) {
 	logger, began := h.logger.With("target", target, "product", a.Product), time.Now()
@@ -110,7 +110,7 @@ func (h *holds) hold(ctx context.Context, target string, holder Holder, d *publi
 		time.Since(began).Round(time.Millisecond), "moved", !concerns(a, h.running.headOf(target).Document))
 }
 
-// wait returns when all holds are over. They end with the context that they were begun with.
+// wait blocks until all holds are released. A hold ends at the latest with the context that started it.
 func (h *holds) wait() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

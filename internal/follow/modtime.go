@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// dateAfter gives a new file a later second than that of the file which it replaces. Python's bytecode cache and PHP's OPcache compare
-// times in whole seconds, and would miss the second of two quick changes.
+// dateAfter sets the staged file's mtime to a later second than that of the file it replaces. Python's bytecode cache and PHP's OPcache
+// compare whole seconds, and would miss the second of two quick changes.
 func dateAfter(staged, replaced string) error {
 	before, err := os.Stat(replaced)
 	if err != nil {

@@ -8,18 +8,18 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 )
 
-// use is what the follower does with a file.
+// use says whether the follower reads or writes a configured path.
 type use int
 
 const (
 	read use = iota
 	written
-	// perhapsRead is for the file of a systemd credential, which only a run by hand reads.
+	// perhapsRead is for the file of a systemd credential, which is read only in a manual run.
 	perhapsRead
 )
 
-// relativePath is a path of follow.yaml that is not absolute. It starts at the directory of that file. Earlier releases took
-// the working directory, so a file that was written for them is recognized by what exists.
+// relativePath is a relative path in follow.yaml. Its base is the directory of that file. Earlier releases used the working directory, so
+// a config written for them is recognized by which files exist.
 type relativePath struct {
 	place string
 	value *string
@@ -30,7 +30,7 @@ type relativePath struct {
 	parentOnlyHere bool
 }
 
-// resolvePaths makes the paths of files absolute, and returns a warning for each that it takes from the working directory.
+// resolvePaths makes all file paths absolute. It returns a warning for each one that it resolves against the working directory.
 func (c *Config) resolvePaths(dir string) (warnings []validationError) {
 	if sameFile(".", dir) {
 		return nil
@@ -54,13 +54,15 @@ func (c *Config) resolvePaths(dir string) (warnings []validationError) {
 	return warnings
 }
 
+// look records whether the path exists in the working directory, and in dir, the directory of follow.yaml.
 func (p *relativePath) look(dir string) {
 	p.here, p.beside = exists(*p.value), exists(filepath.Join(dir, *p.value))
 	parent := filepath.Dir(*p.value)
 	p.parentOnlyHere = p.use == written && exists(parent) && !exists(filepath.Join(dir, parent))
 }
 
-// evidence is what all paths of a file show about the directory that it was written for.
+// evidence shows whether the paths of follow.yaml were written relative to the working directory or to that file, by which of them
+// exist.
 type evidence struct{ inputOnlyBeside, inputHere, outputHere bool }
 
 func (e *evidence) add(p relativePath) {
@@ -69,7 +71,7 @@ func (e *evidence) add(p relativePath) {
 	e.outputHere = e.outputHere || p.use == written && (p.here || p.parentOnlyHere)
 }
 
-// startsHere decides whether the path starts at the working directory.
+// startsHere reports whether the path is to be resolved against the working directory, as in earlier releases.
 func (p relativePath) startsHere(found evidence) bool {
 	switch {
 	case p.use != written && !(p.here && p.beside):
@@ -82,8 +84,8 @@ func (p relativePath) startsHere(found evidence) bool {
 	return !p.beside && found.outputHere
 }
 
-// relativePaths returns the paths that earlier releases took from the working directory. It keeps them as they are written
-// where they are names too: the state file and the watchers know the follower and its targets by those.
+// relativePaths returns the paths that earlier releases resolved against the working directory. It saves the original text of those that
+// are also names: the state file and the watchers identify the follower and its targets by them.
 func (c *Config) relativePaths() (paths []relativePath) {
 	add := func(place string, value *string, use use) (relative bool) {
 		if relative = *value != "" && !filepath.IsAbs(*value); relative {
@@ -151,7 +153,7 @@ func (c *Config) resolveAddresses(dir string) {
 	}
 }
 
-// exists takes a file that may not be looked at for one that is not there.
+// exists reports whether path exists. A path that cannot be accessed counts as missing.
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil

@@ -21,15 +21,15 @@ import (
 )
 
 const (
-	// tellTimeout is how long one watcher may take for a report.
+	// tellTimeout limits one report to one watcher.
 	tellTimeout = 5 * time.Second
-	// leaveTimeout is how long the last report may hold up the end of the process.
+	// leaveTimeout limits how long the last report may delay shutdown.
 	leaveTimeout = time.Second
-	// refusedRest is how long a watcher is left alone that takes no reports, as those of older releases.
+	// refusedRest is the backoff for a watcher that rejects reports, such as one of an older release.
 	refusedRest = time.Hour
 )
 
-// reporter tells the watchers what this web server runs on. It has a goroutine of its own, and nothing waits for it.
+// reporter tells the watchers which config this web server has applied. It has its own goroutine, and blocks nothing else.
 type reporter struct {
 	running   *running
 	logger    hclog.Logger
@@ -55,8 +55,8 @@ func newReporter(cfg Config, configs *source.Source, running *running, logger hc
 	return r
 }
 
-// run reports after each config that was applied or failed, and now and then, until ctx ends. A thousand web servers
-// get a new config at the same moment: each waits for a moment of its own.
+// run sends a report after each applied or failed config, and periodically, until ctx ends. A random delay spreads the load, because a
+// thousand web servers get a new config at the same moment.
 func (r *reporter) run(ctx context.Context) {
 	defer r.client.CloseIdleConnections()
 	select {
@@ -83,7 +83,7 @@ func (r *reporter) run(ctx context.Context) {
 	}
 }
 
-// tell gives a report to the leader. Every endpoint is asked once at most.
+// tell delivers a report to the leading watcher. It tries each endpoint at most once.
 func (r *reporter) tell(ctx context.Context, report func(time.Time) wire.Report) {
 	if now := r.present(); !slices.Equal(now, r.endpoints) {
 		r.endpoints, r.restUntil, r.leader = now, make([]time.Time, len(now)), 0
@@ -121,7 +121,7 @@ func (r *reporter) tell(ctx context.Context, report func(time.Time) wire.Report)
 	}
 }
 
-// post returns the answer's status, and where it leads.
+// post sends a report to one watcher, and returns the HTTP status and the Location header.
 func (r *reporter) post(ctx context.Context, endpoint string, report wire.Report) (status int, location string, err error) {
 	report.ID, report.Machine, report.Products, report.Refused = r.id, r.machine, r.products, r.refused()
 	ctx, cancel := context.WithTimeout(ctx, tellTimeout)
@@ -133,7 +133,7 @@ func (r *reporter) post(ctx context.Context, endpoint string, report wire.Report
 	return response.StatusCode, response.Header.Get("Location"), nil
 }
 
-// postJSON sends a message to a watcher. It reads the answer, up to limit bytes, so that the connection can be used again.
+// postJSON posts a message to a watcher. It reads up to limit bytes of the response, so that the connection can be reused.
 func postJSON[T wire.Report | wire.AnnouncementsRequest](ctx context.Context, client *http.Client, url string, message T,
 	limit int64) (response *http.Response, answer []byte, err error) {
 	body, err := json.Marshal(message)
@@ -153,6 +153,7 @@ func postJSON[T wire.Report | wire.AnnouncementsRequest](ctx context.Context, cl
 	return response, answer, err
 }
 
+// sameServer reports whether two URLs have the same scheme, host and port.
 func sameServer(endpoint, location string) bool {
 	a, err := url.Parse(endpoint)
 	b, otherErr := url.Parse(location)

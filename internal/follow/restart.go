@@ -9,14 +9,14 @@ import (
 	"github.com/failoverd/failoverd/internal/host/systemd"
 )
 
-// proxies are those of one process. With a store, their ports and sessions outlast a restart.
+// proxies is all MySQL proxies of this process. With systemd's file descriptor store, their ports and sessions survive a restart.
 type proxies struct {
 	all    []*proxy.Proxy
 	store  *systemd.FileStore // nil without systemd
 	logger hclog.Logger
 }
 
-// newProxies takes over what the process before has left for them, and closes the rest.
+// newProxies creates the configured proxies. They take over the previous process's connections; those that none takes are closed.
 func newProxies(cfg Config, logger hclog.Logger) *proxies {
 	ps := &proxies{store: cfg.FileStore, logger: logger}
 	left := proxy.NewHandover()
@@ -35,7 +35,7 @@ func newProxies(cfg Config, logger hclog.Logger) *proxies {
 	return ps
 }
 
-// finish ends the sessions that no next process can have. Configs are still followed meanwhile.
+// finish drains the sessions that cannot be handed over to the next process. New configs are still applied meanwhile.
 func (ps *proxies) finish() {
 	var all sync.WaitGroup
 	for _, p := range ps.all {

@@ -14,10 +14,10 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// movedLately is how long a report tells since when a product's epoch is in use.
+// movedLately is how long after a product's epoch change the reports include the time of that change.
 const movedLately = 2 * time.Minute
 
-// running is what the targets run on, for the reports.
+// running tracks which config each target has applied, for the reports to the watchers and for holds.
 type running struct {
 	targets []string
 	news    chan struct{} // something is to be reported
@@ -37,7 +37,7 @@ func newRunning(targets []string) *running {
 		serves: map[string]*publish.Head{}, changed: make(chan struct{})}
 }
 
-// note takes down how a target was brought to a document.
+// note records the result of applying head to a target, and triggers a report.
 func (r *running) note(target string, head *publish.Head, took time.Duration, changed bool, err error, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -60,27 +60,28 @@ func (r *running) note(target string, head *publish.Head, took time.Duration, ch
 	}
 }
 
-// reached takes down that a sink was given the writers of a config. Holds go by that, so one failing product keeps no other held.
+// reached records that a sink was given the writers of head. Holds end on this, so one failing product keeps no other held.
 func (r *running) reached(target string, head *publish.Head) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.serve(target, head)
 }
 
+// serve records that the target uses the writers of head, and wakes the callers of await. The caller holds r.mu.
 func (r *running) serve(target string, head *publish.Head) {
 	r.serves[target] = head
 	close(r.changed)
 	r.changed = make(chan struct{})
 }
 
-// headOf returns the document that a target runs on, nil while it has none.
+// headOf returns the config whose writers a target uses, or nil if it has none yet.
 func (r *running) headOf(target string) *publish.Head {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.serves[target]
 }
 
-// await returns when a target runs on a document that fits, or when ctx ends.
+// await blocks until the target uses a config for which fits returns true, or until ctx ends.
 func (r *running) await(ctx context.Context, target string, fits func(*publish.Document) bool) {
 	for {
 		r.mu.Lock()
@@ -97,7 +98,7 @@ func (r *running) await(ctx context.Context, target string, fits func(*publish.D
 	}
 }
 
-// move finds what all targets run on by now.
+// move recomputes the oldest config that any target has applied, and records the time of epoch changes in it.
 func (r *running) move(now time.Time) {
 	var oldest *publish.Head
 	for _, target := range r.targets {
@@ -119,7 +120,7 @@ func (r *running) move(now time.Time) {
 	r.all = oldest
 }
 
-// report is what there is to tell at this time.
+// report builds the status report for the watchers.
 func (r *running) report(now time.Time) wire.Report {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -145,7 +146,7 @@ func (r *running) report(now time.Time) wire.Report {
 	return out
 }
 
-// names are what is kept up to date, as the reports have it.
+// names returns the names of all targets, the local HTTP API and the proxies, as reports list them.
 func (c *Config) names() []string {
 	names := []string{}
 	for _, t := range c.Targets {
@@ -160,7 +161,7 @@ func (c *Config) names() []string {
 	return names
 }
 
-// identity names this follower among those that share its certificate and its address.
+// identity returns the host name, and an ID that distinguishes this follower from others with the same certificate and address.
 func identity(cfg Config) (id, machine string) {
 	machine, _ = os.Hostname() // without a name it is told apart by the rest
 	parts := append([]string{machine, cmp.Or(cfg.cacheDirName, cfg.CacheDir)}, cfg.names()...)

@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Sink is what a target keeps up to date when it is not a file: the running configuration of another
-// program. Each kind has a package of its own, whose Config is a section of the target.
+// Sink is a target that is not a file: the runtime configuration of another program, such as HAProxy or a DNS server. Each kind has its
+// own package, whose Config is a section of the Target.
 type Sink interface {
 	// Check says which key of the section is wrong, and why; both are empty when all is well.
 	Check() (key, why string)
@@ -24,23 +24,22 @@ type Sink interface {
 	Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error)
 }
 
-// Mover is a Sink that can bring some of its products up to date without comparing all. It is given moved writers first, and the
-// context of its Sync ends when a config moves a writer. Move and Sync are never called at the same time.
+// Mover is a Sink that can update single products without a full Sync. It gets changed writers first, and the context of its Sync is
+// canceled when a config changes a writer. Move and Sync are never called concurrently.
 type Mover interface {
 	// Move is Sync for the named products. It skips those that are not its own. It is not interrupted, so it does not wait long for one
 	// product's trouble: a Sync follows.
 	Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error)
 }
 
-// lookAgain is how often a sink is compared with the last config: its program may have been restarted, or
-// somebody may have changed it.
+// lookAgain is how often a sink is synced without a new config: its program may have been restarted or changed by hand.
 const lookAgain = 10 * time.Second
 
-// forgetful is a Sink whose program has no writer when it starts, so it is compared more often; or one whose service
-// counts the questions, and that is compared less often.
+// forgetful is a Sink with its own resync interval: shorter if its program starts without a writer, longer if its service limits
+// requests.
 type forgetful interface{ LookAgain() time.Duration }
 
-// sections are all kinds of sinks that a target can name, by key.
+// sections returns the sinks that are set in the target, by YAML key. A valid target has at most one.
 func (t Target) sections() map[string]Sink {
 	out := map[string]Sink{}
 	if t.Consul != nil {
@@ -61,7 +60,7 @@ func (t Target) sections() map[string]Sink {
 	return out
 }
 
-// sink returns the target's section and its sink, nil for a file.
+// sink returns the target's sink and its YAML key. The sink is nil for a file target.
 func (t Target) sink() (section string, sink Sink) {
 	for section, sink := range t.sections() {
 		return section, sink
@@ -82,7 +81,7 @@ func (t Target) checkSink(section string, sink Sink) (field, why string) {
 	return "", ""
 }
 
-// name is the target's name, for people and in the state file.
+// name identifies the target in logs, reports and the state file.
 func (t Target) name() string {
 	if _, sink := t.sink(); sink != nil {
 		return sink.Name()
@@ -90,7 +89,7 @@ func (t Target) name() string {
 	return cmp.Or(t.pathName, t.Path)
 }
 
-// sync brings the sink up to date.
+// sync applies head to the sink. Only the target's timeout interrupts it, not ctx.
 func (t *target) sync(ctx context.Context, sink Sink, head *publish.Head) (changes []string, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout())
 	defer cancel()

@@ -18,7 +18,7 @@ import (
 
 const connectTimeout = 3 * time.Second
 
-// NewSource checks cfg and returns its source of configs.
+// NewSource validates cfg and returns the Source that fetches published configs from its stores and watchers.
 func NewSource(cfg Config, logger hclog.Logger) (*source.Source, error) {
 	if wrong := cfg.check(); wrong != nil {
 		return nil, wrong
@@ -48,7 +48,7 @@ func NewSource(cfg Config, logger hclog.Logger) (*source.Source, error) {
 		Trust: cfg.trust, Products: cfg.Products, AllowEmpty: cfg.AllowEmpty, CacheDir: cfg.CacheDir}, logger)
 }
 
-// watcherURLs returns the base URLs that the entries of Config.Endpoints name.
+// watcherURLs expands the entries of Config.Endpoints, which may be files, to validated base URLs.
 func watcherURLs(entries []string) ([]string, error) {
 	urls, err := endpoints.Expand(entries)
 	for _, endpoint := range urls {
@@ -60,7 +60,7 @@ func watcherURLs(entries []string) ([]string, error) {
 	return urls, err
 }
 
-// httpClient is the client for the watchers.
+// httpClient returns the HTTP client for the watchers. It follows no redirects.
 func (c *Config) httpClient() (*http.Client, error) {
 	tlsConfig, err := c.TLS.config()
 	if err != nil {

@@ -23,12 +23,12 @@ import (
 // monitoring and for the next start.
 const StateFile = "state.json"
 
-// State is what the state file says.
+// State is the content of the state file: the last result of each target.
 type State struct {
 	Targets map[string]TargetState `json:"targets"` // by path
 }
 
-// TargetState is how one target stands.
+// TargetState is the config version that a target last applied, and its last error.
 type TargetState struct {
 	Version   uint64    `json:"version"`   // of the document last applied
 	AppliedAt time.Time `json:"appliedAt"` // when that was
@@ -40,14 +40,14 @@ type TargetState struct {
 	Failed uint64 `json:"failed"`
 }
 
-// state is the State in memory, saved at each change. All targets share it.
+// state holds the State in memory and saves it after each change. All targets share it.
 type state struct {
 	path   string // empty: not saved
 	logger hclog.Logger
 
 	mu sync.Mutex
 	State
-	unsaved chan struct{} // holds one when keep has something to save; nil when each change is saved at once
+	unsaved chan struct{} // holds one when a save is due; nil when each change is saved at once
 }
 
 func openState(cacheDir string, logger hclog.Logger) *state {
@@ -69,14 +69,15 @@ func openState(cacheDir string, logger hclog.Logger) *state {
 	return s
 }
 
+// running returns the hash of the file content at the target's last successful reload, or "" if it is unknown.
 func (s *state) running(path string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.Targets[path].Running
 }
 
-// setRunning is kept in memory until record saves it: if we die before that, the
-// file says something older and the next start reloads once more.
+// setRunning sets the hash of the content that the target's server has loaded. Only record saves it: after a crash before that, the
+// state file has an older hash and the next start reloads once more.
 func (s *state) setRunning(path, content string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -85,6 +86,7 @@ func (s *state) setRunning(path, content string) {
 	s.Targets[path] = t
 }
 
+// record stores the result of applying head to a target, and has the state file saved.
 func (s *state) record(path string, head *publish.Head, applyErr error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,7 +107,7 @@ func (s *state) record(path string, head *publish.Head, applyErr error) {
 	}
 }
 
-// keep saves changes until ctx ends, each a moment after it was made: the disk is needed for the files of the targets
+// keep saves the state file after each change until ctx ends. It waits a moment each time, so that the targets' files are written
 // first.
 func (s *state) keep(ctx context.Context) {
 	for ctx.Err() == nil {
@@ -120,7 +122,7 @@ func (s *state) keep(ctx context.Context) {
 	}
 }
 
-// save is called with the lock held.
+// save writes the state file atomically. The caller holds s.mu.
 func (s *state) save() {
 	if s.path == "" {
 		return

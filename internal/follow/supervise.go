@@ -13,14 +13,16 @@ import (
 	"github.com/failoverd/failoverd/internal/host/process"
 )
 
-// settle is how long a supervised command must go on after a new file. One that refuses a file mostly does it at once.
+// settle is how long a supervised command must keep running to have accepted a new file. One that rejects a file usually exits at
+// once.
 const settle = time.Second
 
-// signal is 0 when none is given, or none has that name.
+// signal returns the signal that reloads the supervised command, or 0 if none is set or its name is unknown.
 func (t Target) signal() syscall.Signal {
 	return unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(t.Signal), "SIG"))
 }
 
+// checkRun validates the keys run and signal. It returns the invalid key and the reason, or two empty strings.
 func (t Target) checkRun() (field, why string) {
 	switch {
 	case len(t.Run) > 0 && t.Run[0] == "":
@@ -35,7 +37,7 @@ func (t Target) checkRun() (field, why string) {
 	return "", ""
 }
 
-// newService returns the target's command, nil when it has none.
+// newService returns the supervisor for the target's Run command, or nil if it has none.
 func (t *target) newService(logger hclog.Logger) *process.Service {
 	if len(t.Run) == 0 {
 		return nil

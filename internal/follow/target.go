@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// target is a Target with what is known about it.
+// target is a configured Target with its runtime state.
 type target struct {
 	Target
 	cfg     *Config
@@ -32,7 +32,7 @@ type target struct {
 	started bool             // the service took the file
 }
 
-// timeout is that of one command, or of one visit to a sink.
+// timeout returns the time limit of one check or reload command, or of one sync of a sink.
 func (t *target) timeout() time.Duration {
 	if t.Timeout == 0 {
 		return defaultTimeout
@@ -40,7 +40,7 @@ func (t *target) timeout() time.Duration {
 	return t.Timeout
 }
 
-// again is how soon the target's sink is looked at again when there is no news.
+// again returns how often the target's sink is synced without a new config.
 func (t *target) again() time.Duration {
 	_, sink := t.sink()
 	if f, ok := sink.(forgetful); ok {
@@ -49,7 +49,7 @@ func (t *target) again() time.Duration {
 	return lookAgain
 }
 
-// apply brings the target to the document and says what it changed. Once begun, only timeouts end it, not ctx.
+// apply updates the target's file or sink to head and describes the changes. Only timeouts interrupt it, not ctx.
 func (t *target) apply(ctx context.Context, head *publish.Head) (changes []string, err error) {
 	if _, sink := t.sink(); sink != nil {
 		return t.sync(ctx, sink, head)
@@ -61,7 +61,7 @@ func (t *target) apply(ctx context.Context, head *publish.Head) (changes []strin
 	return changes, err
 }
 
-// file is a target's content with what a swap must keep.
+// file is the content of a target's file, with the mode and owner that a replacement must keep.
 type file struct {
 	exists   bool
 	path     string // where it really is: symlinks are followed, not replaced
@@ -70,9 +70,8 @@ type file struct {
 	uid, gid int
 }
 
-// write updates the file to the document: render, stage, check, replace, reload. When the reload fails, the old file
-// is restored and reloaded, and the error is returned. Nothing is done when the file is up to date and the server has
-// been reloaded with it. Once begun, only the commands' timeouts end it, not ctx.
+// write renders, checks and replaces the file, then reloads the server. If the reload fails, it restores and reloads the old file, and
+// returns the error. It does nothing if the server has already loaded this content. Only the commands' timeouts interrupt it, not ctx.
 func (t *target) write(ctx context.Context, head *publish.Head) (changed bool, err error) {
 	ctx = context.WithoutCancel(ctx)
 	version := head.Document.Version
@@ -120,8 +119,8 @@ func (t *target) preview(ctx context.Context, head *publish.Head, out io.Writer)
 	return nil
 }
 
-// explainDirectory adds what helps to the error of a write in dir. The unit can write only to the directories that it names, and
-// only to those that exist when it starts.
+// explainDirectory adds advice to the error of a write in dir. The systemd unit can write only to the directories that it lists and that
+// exist when it starts.
 func explainDirectory(dir string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -133,7 +132,7 @@ func explainDirectory(dir string, err error) error {
 	return err
 }
 
-// plan reads the file as it is and renders it as it should be.
+// plan returns the target's current file and the one rendered from head.
 func (t *target) plan(head *publish.Head) (old, next file, err error) {
 	content, err := render(t.Template, head.Document)
 	if err != nil {
@@ -187,7 +186,7 @@ func (t *target) reload(ctx context.Context, version uint64) error {
 	return nil
 }
 
-// rollBack returns the error to report, which says how the way back went.
+// rollBack restores and reloads the old file after a failed reload. It returns reloadErr with the outcome of the rollback.
 func (t *target) rollBack(ctx context.Context, old file, version uint64, reloadErr error) error {
 	if err := old.restore(); err != nil {
 		t.state.setRunning(t.name(), "")
@@ -237,8 +236,7 @@ func (f file) same(next file) bool {
 	return f.exists && f.mode == next.mode && bytes.Equal(f.content, next.content)
 }
 
-// stage writes the file into the target's directory, under a name that starts with a dot. No include pattern of a server
-// matches that.
+// stage writes a temporary file in the target's directory. Its name starts with a dot, so no include pattern of a server matches it.
 func (f file) stage() (*renameio.PendingFile, error) {
 	staged, err := renameio.NewPendingFile(f.path,
 		renameio.WithTempDir(filepath.Dir(f.path)), renameio.WithStaticPermissions(f.mode))
@@ -271,7 +269,7 @@ func (f file) restore() error {
 	return staged.CloseAtomicallyReplace()
 }
 
-// runCommand runs a shell command on file.
+// runCommand runs a check or reload command with /bin/sh. It replaces {} in the command by the file's path.
 func runCommand(ctx context.Context, command, file string, version uint64, timeout time.Duration) error {
 	return process.Command{Args: []string{"/bin/sh", "-c", strings.ReplaceAll(command, "{}", shellQuote(file))}, Timeout: timeout,
 		Env: append(os.Environ(), "FAILOVERD_FILE="+file, fmt.Sprintf("FAILOVERD_VERSION=%d", version))}.Run(ctx)

@@ -80,6 +80,7 @@ func functions(d *publish.Document) template.FuncMap {
 	}
 }
 
+// addr is the template function that formats a publish.Server, or a pointer to one, as host:port.
 func addr(server any) (string, error) {
 	switch s := server.(type) {
 	case publish.Server:

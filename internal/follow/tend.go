@@ -11,23 +11,23 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// feed is where the next config comes from: a *source.Source.
+// feed waits for the next published config. *source.Source implements it.
 type feed interface {
 	Next(ctx context.Context, after *publish.Head) (*publish.Head, error)
 }
 
-// tender keeps one sink at the newest config.
+// tender applies each new config to one sink, and resyncs the sink periodically.
 type tender struct {
 	*target
 	sink    Sink
 	configs feed
 	logger  hclog.Logger
 
-	visited *publish.Head // the config of the last visit, whatever became of that
+	visited *publish.Head // the config of the last sync, successful or not
 	urgent  []string      // the products whose writer has moved and that the sink is not known to have, newest first
 }
 
-// run visits the sink for each new config, and again and again without one, until ctx ends. A visit under way is finished first.
+// run syncs the sink for each new config, and periodically without one, until ctx ends. A sync in progress is completed first.
 func (t *tender) run(ctx context.Context) {
 	var backoff time.Duration
 	var failed *publish.Head // the config of the last failure that was told, nil after a success
@@ -58,7 +58,7 @@ func (t *tender) run(ctx context.Context) {
 	}
 }
 
-// visit brings the sink to head, or to a later config that moves a writer. Its result is that of t.visited.
+// visit syncs the sink to head, or to a later config that changes a writer meanwhile. t.visited is the config that the result is for.
 func (t *tender) visit(ctx context.Context, head *publish.Head) (changes []string, err error) {
 	mover, can := t.sink.(Mover)
 	if !can {
@@ -79,7 +79,7 @@ func (t *tender) visit(ctx context.Context, head *publish.Head) (changes []strin
 	}
 }
 
-// move gives the sink the writers that have moved since the last visit. What fails is left to the comparison that follows.
+// move applies only the writers that changed since the last sync. Failures are left to the full sync that follows.
 func (t *tender) move(ctx context.Context, mover Mover, head *publish.Head) (changes []string) {
 	if t.visited != nil {
 		moved := movedWriters(t.visited.Document, head.Document)
@@ -101,7 +101,7 @@ func (t *tender) move(ctx context.Context, mover Mover, head *publish.Head) (cha
 	return changes
 }
 
-// compare brings all products to head. It gives way to a config that moves a writer, and returns that as newer.
+// compare syncs all products to head. A config that changes a writer interrupts it, and is returned as newer.
 func (t *tender) compare(ctx context.Context, head *publish.Head) (changes []string, newer *publish.Head, err error) {
 	comparing, giveWay := context.WithTimeout(context.WithoutCancel(ctx), t.timeout())
 	watching, stop := context.WithCancel(ctx)

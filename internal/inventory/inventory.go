@@ -69,7 +69,7 @@ type product struct {
 	Servers       []server `yaml:"servers"`
 }
 
-// server has those fields of a topology.Server that a person writes.
+// server has those fields of a topology.Server that an operator writes.
 type server struct {
 	Name    string              `yaml:"name"`
 	Host    string              `yaml:"host"`
@@ -80,7 +80,7 @@ type server struct {
 	Delay   string              `yaml:"delay"`
 }
 
-// entry returns the server as a chain has it.
+// entry converts the YAML entry to a topology.Server, with the defaults filled in.
 func (s server) entry() (topology.Server, error) {
 	delay, err := duration.Parse(cmp.Or(s.Delay, "0s"))
 	switch {
@@ -97,7 +97,7 @@ func (s server) entry() (topology.Server, error) {
 
 const defaultPort = 3306
 
-// chain fills in the defaults, so that only what differs need be written.
+// chain converts the YAML entry to a validated chain, with the defaults filled in.
 func (p product) chain(name string) (topology.Chain, *misfit) {
 	chain := topology.Chain{Product: name, Policy: topology.DefaultPolicy(), Mode: topology.Observe}
 	if p.Durability != "" {
@@ -190,7 +190,7 @@ func Parse(name string, source []byte) ([]topology.Chain, error) {
 	return chains, nil
 }
 
-// SaysNone tells an inventory that says it has no products, "products: {}", from an empty one.
+// SaysNone reports whether the inventory says "products: {}", as opposed to being a blank file.
 func SaysNone(source []byte) bool {
 	text, err := yamlfile.Parse("", source)
 	if err != nil {
@@ -201,7 +201,7 @@ func SaysNone(source []byte) bool {
 	return err == nil && f.Products != nil && len(f.Products) == 0
 }
 
-// misfit is a value that is wrong, and its place as a YAML path.
+// misfit is an invalid value, with its YAML path.
 type misfit struct {
 	place string
 	why   string

@@ -12,7 +12,7 @@ import (
 // ErrBraked is wrapped when a failover is refused by the global brake. Nothing changed.
 var ErrBraked = errors.New("the global brake holds")
 
-// BrakeMode is what a person decided about the global brake.
+// BrakeMode is an operator's setting of the global brake, which blocks automatic failovers: on, off or watch.
 type BrakeMode string
 
 const (
@@ -20,11 +20,11 @@ const (
 	BrakeOn BrakeMode = "on"
 	// BrakeOff lets failovers happen however many chains fail at once.
 	BrakeOff BrakeMode = "off"
-	// BrakeWatch is the rule: it holds when many chains fail at once.
+	// BrakeWatch is the default: it blocks automatic failovers once many chains have failed at the same time.
 	BrakeWatch BrakeMode = "watch"
 )
 
-// Brake is what a person decided about the global brake, and for how long.
+// Brake is an operator's setting of the global brake on automatic failovers, with its reason and expiry.
 type Brake struct {
 	Mode   BrakeMode `json:"mode"`
 	Actor  string    `json:"actor"`
@@ -32,10 +32,10 @@ type Brake struct {
 	Until  time.Time `json:"until,omitzero"` // zero: until a person changes it
 }
 
-// brakeWindow is how long a failover counts as one of many at once.
+// brakeWindow is how long a failover counts toward the global brake's limit.
 const brakeWindow = 10 * time.Minute
 
-// BrakeAt says what the brake does at this time.
+// BrakeAt returns the mode of the global failover brake at the given time. It is BrakeWatch if none is set or the setting has expired.
 func (s *State) BrakeAt(now time.Time) BrakeMode {
 	if s.Brake == nil || (!s.Brake.Until.IsZero() && !now.Before(s.Brake.Until)) {
 		return BrakeWatch
@@ -43,15 +43,13 @@ func (s *State) BrakeAt(now time.Time) BrakeMode {
 	return s.Brake.Mode
 }
 
-// brakeMost is how many products may fail over at once, however many there are. So many masters do not die
-// independently of each other.
+// brakeMost caps how many products may fail over within brakeWindow, in any fleet. So many masters do not fail independently.
 const brakeMost = 50
 
-// fifth is how many products of so many may fail over at once: a fifth, and two at least (docs/design.md, rule 11).
+// fifth returns how many of the products may fail over within brakeWindow: a fifth, but at least two (docs/design.md, rule 11).
 func fifth(products int) int { return max(2, products/5) }
 
-// FailedLately are the products that failed over within the brake's window or
-// are about to, and how many may do so before the brake holds.
+// FailedLately returns the products that are failing over or did so within brakeWindow, and the number at which the brake engages.
 func (s *State) FailedLately(now time.Time) (failed []string, most int) {
 	for _, name := range s.Names() {
 		p := s.Products[name]
@@ -66,14 +64,14 @@ func (s *State) FailedLately(now time.Time) (failed []string, most int) {
 	return failed, min(fifth(len(s.Products)), brakeMost)
 }
 
-// Braked refuses an automatic failover of a further product when many failed already: that is more likely the watchers'
-// own fault. The leader asks before it proposes one.
+// Braked returns ErrBraked if the global brake blocks this automatic failover. Many failovers at once more likely mean a fault of the
+// watchers than of the masters. The leader calls it before it proposes a failover.
 func (s *State) Braked(plan promote.Plan, now time.Time) error {
 	failed, most := s.FailedLately(now)
 	return s.brakedAfter(failed, plan, now, most)
 }
 
-// BrakedProducts returns Braked for the automatic failover of any product. It goes through all products only once.
+// BrakedProducts returns a function that reports whether the global brake would block a product's failover. It scans the products once.
 func (s *State) BrakedProducts(now time.Time) func(product string) bool {
 	failed, most := s.FailedLately(now)
 	return func(product string) bool {
@@ -81,8 +79,8 @@ func (s *State) BrakedProducts(now time.Time) func(product string) bool {
 	}
 }
 
-// braked is Braked for a number that the caller gives. The journal itself knows no brakeMost, which watchers of the first
-// releases lack: all must come to the same state.
+// braked returns ErrBraked if the global brake blocks the plan, given a limit of most recent failovers. Applying the log must
+// not use brakeMost: the first releases lack it, and all watchers must reach the same state.
 func (s *State) braked(plan promote.Plan, now time.Time, most int) error {
 	if plan.Kind != promote.Failover {
 		return nil
@@ -116,7 +114,7 @@ func (s *State) brakedAfter(failed []string, plan promote.Plan, now time.Time, m
 		plan.Product, ErrBraked, others, len(s.Products), brakeWindow, plan.Product)
 }
 
-// brake sets what a person decided.
+// brake stores an operator's setting of the global brake, and records it in the history.
 func (s *State) brake(index uint64, c Command) error {
 	b := *c.Brake
 	if b.Mode != BrakeOn && b.Mode != BrakeOff && b.Mode != BrakeWatch {
@@ -131,17 +129,17 @@ func (s *State) brake(index uint64, c Command) error {
 	return nil
 }
 
-// skipped records a recovery that was due and not done, so that a person can find the reason.
+// skipped records in the history that a due recovery was not run, and why.
 func (s *State) skipped(p *Product, index uint64, c Command) error {
 	s.record(Entry{ID: index, At: c.At, Product: c.Skipped.Product, What: string(c.Skipped.Action), Result: ResultSkipped,
 		Rule: c.Skipped.Rule, Outcome: "skipped: " + c.Skipped.Because, Actor: c.Actor, Via: c.Via, Why: c.Skipped.Why, Epoch: p.Chain.Epoch})
 	return nil
 }
 
-// HandOver is Skipped.Action for a master or an acker that stopped without handing over.
+// HandOver is the Skipped.Action for a master or semi-sync replica that stopped before its role could be moved to another server.
 const HandOver topology.Action = "hand-over"
 
-// Skipped is a recovery that was due and not done.
+// Skipped is the command that records a recovery, such as a failover, that was due but not run.
 type Skipped struct {
 	Product string            `json:"product"`
 	Action  topology.Action   `json:"action"`

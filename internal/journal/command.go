@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Command is one change of the state. Exactly one of the pointers is set. The
-// fields are a wire format: append, never rename.
+// Command is one entry of the Raft log: one change of State. Exactly one pointer is set. The fields are a wire format: append, never
+// rename.
 type Command struct {
 	// At is the proposing leader's clock; it decides nothing but pauses' ends and the hold-down.
 	At    time.Time `json:"at"`
@@ -54,7 +54,7 @@ type Command struct {
 	Passwords     *PasswordChange `json:"passwords,omitempty"`
 }
 
-// Inventory replaces the inventories of the products it names, and removes those in Remove.
+// Inventory is the command that adds or updates the products in Chains, and deletes those in Remove.
 type Inventory struct {
 	Chains []topology.Chain `json:"chains"`
 	Remove []string         `json:"remove,omitempty"`
@@ -72,7 +72,7 @@ type SetPause struct {
 	Pause   *topology.Pause `json:"pause,omitempty"`
 }
 
-// Done says that a step of an open plan is done.
+// Done is the command that records a finished step of an open plan.
 type Done struct {
 	Product string       `json:"product"`
 	Plan    uint64       `json:"plan"`
@@ -81,7 +81,7 @@ type Done struct {
 	Note    promote.Note `json:"note"`
 }
 
-// End closes an open plan before its end.
+// End is the command that aborts or supersedes an open plan before its last step.
 type End struct {
 	Product string `json:"product"`
 	Plan    uint64 `json:"plan"`
@@ -94,7 +94,7 @@ type End struct {
 	GivesWay bool `json:"givesWay,omitempty"`
 }
 
-// HighWater raises a chain's high-water mark.
+// HighWater is the command that raises a chain's high-water mark: the GTIDs that its master is known to have committed.
 type HighWater struct {
 	Product string           `json:"product"`
 	Epoch   uint64           `json:"epoch"`
@@ -103,28 +103,27 @@ type HighWater struct {
 	More []HighWater `json:"more,omitempty"`
 }
 
-// UUIDs notes the servers' UUIDs, by server name.
+// UUIDs is the command that stores the server_uuid of a product's servers, by server name.
 type UUIDs struct {
 	Product string            `json:"product"`
 	UUIDs   map[string]string `json:"uuids"`
 }
 
-// Events notes which scheduled events are switched off by a person at the master of an epoch.
+// Events is the command that stores which MySQL scheduled events an operator has disabled at the master.
 type Events struct {
 	Product  string   `json:"product"`
 	Epoch    uint64   `json:"epoch"`
 	Disabled []string `json:"disabled"`
 }
 
-// Stale notes which servers in rotation are too far behind for readers. Watchers of the
-// first release do not know it, and go on publishing them.
+// Stale is the command that stores which replicas lag too much for reads. Watchers of the first release ignore it, and go on
+// publishing them.
 type Stale struct {
 	Product string   `json:"product"`
 	Servers []string `json:"servers"`
 }
 
-// ErrStale is wrapped when a command is about a plan or an epoch that is not the present one: another command came
-// first. Nothing changed.
+// ErrStale means that a command refers to a plan or epoch that is no longer current, because another command came first. Nothing changed.
 var ErrStale = errors.New("out of date")
 
 // Encode writes the command for the raft log.
@@ -164,7 +163,7 @@ func Parse(index uint64, data []byte) (Command, error) {
 	return c, nil
 }
 
-// About is the product that the command is about, empty when it may be about several.
+// About returns the product that the command affects, or "" if it may affect several.
 func (c Command) About() string {
 	switch {
 	case c.Mode != nil:
@@ -209,8 +208,8 @@ func (c Command) About() string {
 	return ""
 }
 
-// Notes says that the command notes what was seen or done, and that no server changes
-// for it or has changed since the command before.
+// Notes reports whether the command only records information, and implies no change at any MySQL server since the previous
+// command.
 func (c Command) Notes() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.Copies != nil ||
 		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil ||
@@ -218,7 +217,7 @@ func (c Command) Notes() bool {
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
 
-// Do is Apply for a decoded command.
+// Do changes the state by one decoded command from the Raft log. An error means that nothing changed.
 func (s *State) Do(index uint64, c Command) error {
 	if err := s.do(index, c); err != nil {
 		return err
@@ -291,7 +290,7 @@ func (s *State) do(index uint64, c Command) error {
 	return fmt.Errorf("journal entry %d is of a kind that this version of failoverd does not know: upgrade this watcher", index)
 }
 
-// atProduct applies a command to the product that it is about, which has to exist.
+// atProduct looks up the command's product and calls apply with it. It fails if there is no such product.
 func (s *State) atProduct(index uint64, c Command, apply func(*Product, uint64, Command) error) error {
 	p, err := s.product(c.About())
 	if err != nil {
@@ -331,7 +330,7 @@ func (s *State) pause(p *Product, index uint64, c Command) error {
 	return nil
 }
 
-// highWater raises each mark that is not out of date. It fails when that is none.
+// highWater raises the high-water mark of each chain in h whose epoch is current. It fails only if it raises none.
 func (s *State) highWater(h HighWater) error {
 	err := s.raise(h)
 	for _, more := range h.More {

@@ -2,11 +2,10 @@ package journal
 
 import "fmt"
 
-// Copies is something that happened to the copies of a product and that the history
-// keeps: a snapshot that failed, or works again, and every drill.
+// Copies is the command that records a backup event in the history: a backup that failed or works again, a test restore, or a restore.
 type Copies struct {
 	Product string `json:"product"`
-	Server  string `json:"server"` // the one that is copied, or filled by a restore
+	Server  string `json:"server"` // the one that is backed up, or restored
 	// What is "snapshot", "ship", "drill" or "restore"; append, never rename.
 	What    string `json:"what"`
 	Outcome string `json:"outcome"` // done, or why it failed
@@ -14,11 +13,11 @@ type Copies struct {
 	Ms      int64  `json:"ms,omitempty"` // how long it took, milliseconds
 }
 
-// sameAsOf is how many of the latest entries are compared. A dump service reports an event again when an answer was
-// lost.
+// sameAsOf is how many history entries are searched for a duplicate backup event. A dump service repeats an event after a lost
+// reply.
 const sameAsOf = 20
 
-// copies records an event once. It decides nothing.
+// copies records a backup event in the history, unless it is a duplicate. Nothing else changes.
 func (s *State) copies(p *Product, index uint64, c Command) error {
 	e := *c.Copies
 	if e.What == "" || e.Outcome == "" {

@@ -1,7 +1,7 @@
 package journal
 
-// Encryption is what the dump service of a product has said about the encryption of the backups. Errant transactions are saved
-// in the same way. Watchers up to 0.3.0 do not know it.
+// Encryption says how a product's backups are encrypted, as its dump service reported. Saved errant transactions are encrypted the same
+// way. Watchers up to 0.3.0 ignore it.
 type Encryption struct {
 	// Recipients are age public keys. Without any the backups are not encrypted, unless Unknown is set.
 	Recipients []string `json:"recipients,omitempty"`
@@ -9,7 +9,7 @@ type Encryption struct {
 	Unknown bool `json:"unknown,omitempty"`
 }
 
-// SetEncryption notes the Encryption of a product.
+// SetEncryption is the command that stores how a product's backups are encrypted.
 type SetEncryption struct {
 	Product string `json:"product"`
 	Encryption

@@ -8,14 +8,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Found notes what the leader found at the servers of a chain.
+// Found is the command that stores what the leader's probes found at a chain's servers, such as restarts or possibly wrong data.
 type Found struct {
 	Product string `json:"product"`
 	Epoch   uint64 `json:"epoch"`
 	topology.Findings
 }
 
-// found adds doubt, and never takes it away.
+// found stores the leader's findings about a chain's servers. It may mark a server's data as doubted, but never clears that mark.
 func (s *State) found(p *Product, index uint64, c Command) error {
 	f := c.Found
 	if p.Chain.Epoch != f.Epoch {
@@ -46,7 +46,7 @@ func (s *State) found(p *Product, index uint64, c Command) error {
 	return nil
 }
 
-// cloned gives a server the doubt of its donor, which is named by its address, in place of its own.
+// cloned records that server name was cloned: it inherits any doubt about the data of the donor (an address), and loses its own.
 func (p *Product) cloned(name, donor string, at time.Time) {
 	var doubt *topology.Suspicion
 	for _, s := range p.Chain.Servers {
@@ -62,7 +62,8 @@ func (p *Product) cloned(name, donor string, at time.Time) {
 	})
 }
 
-// relaxing notes which processes a plan lets commit without syncs. An earlier note stays: a restart since then is a doubt.
+// relaxing records which mysqld processes the plan lets commit without fsync. It keeps an earlier record, because a restart since
+// then makes the data doubtful.
 func (p *Product) relaxing(plan promote.Plan) {
 	for _, step := range plan.Steps {
 		if step.Goal != promote.Relaxed {
@@ -76,7 +77,8 @@ func (p *Product) relaxing(plan promote.Plan) {
 	}
 }
 
-// durable notes that a server, which is now this process, syncs each commit again.
+// durable records that a server syncs each commit again. If mysqld (process) has restarted meanwhile, its data is marked as
+// doubted.
 func (p *Product) durable(name, process string, at time.Time) {
 	p.each(func(s *topology.Server) {
 		if s.Name != name {
@@ -89,8 +91,8 @@ func (p *Product) durable(name, process string, at time.Time) {
 	})
 }
 
-// doubtBesideMaster follows the promotion of a doubted server, which only a person can order. Its data is the chain's
-// from then on, and all others may differ from it.
+// doubtBesideMaster runs after a promotion. If an operator has promoted a server with doubted data, that data is now the reference: the
+// doubt moves from the new master to all other servers.
 func (p *Product) doubtBesideMaster(at time.Time) {
 	master, _ := p.Chain.At(topology.Master)
 	if master.Suspect == nil {

@@ -8,10 +8,10 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// Moment is a point of a promotion at which people have commands run. Append, never rename.
+// Moment is the point in a promotion at which hooks (operators' commands) run. Its values are stored: append, never rename.
 type Moment string
 
-// The moments.
+// The points in a promotion at which hooks run.
 const (
 	// Before: the plan is accepted, and nothing changed yet.
 	Before Moment = "before"
@@ -21,21 +21,21 @@ const (
 	Failed Moment = "failed"
 )
 
-// Hooked notes that the hooks of one moment of a promotion are over. A leader that takes the plan over
-// does not run them again.
+// Hooked is the command that records that the hooks of one point in a promotion have finished, so that a new leader does not repeat
+// them.
 type Hooked struct {
 	Product string `json:"product"`
 	Plan    uint64 `json:"plan"`
 	Hooks
 }
 
-// Hooks are the commands that ran at one moment of a promotion; there may have been none.
+// Hooks holds the results of the hooks that ran at one point in a promotion. Runs may be empty.
 type Hooks struct {
 	Moment Moment    `json:"moment"`
 	Runs   []HookRun `json:"runs,omitempty"`
 }
 
-// HookRun is one command that people have run.
+// HookRun is the result of running one hook, an operator's command.
 type HookRun struct {
 	Name string `json:"name"`
 	Ms   int64  `json:"ms"` // how long it took, in milliseconds
@@ -45,7 +45,7 @@ type HookRun struct {
 	Stops bool `json:"stops,omitempty"`
 }
 
-// Ran returns the hooks of a moment, false when they are not known to be over.
+// Ran returns the hook results for one point in a promotion, and false if those hooks are not recorded as finished.
 func Ran(all []Hooks, moment Moment) (Hooks, bool) {
 	i := slices.IndexFunc(all, func(h Hooks) bool { return h.Moment == moment })
 	if i < 0 {
@@ -54,7 +54,7 @@ func Ran(all []Hooks, moment Moment) (Hooks, bool) {
 	return all[i], true
 }
 
-// hooked adds to the open plan, or to the entry that it left. What readers have stays as it is.
+// hooked adds hook results to the open plan, or to its history entry if it has ended. It copies on write, for concurrent readers.
 func (s *State) hooked(p *Product, _ uint64, c Command) error {
 	h := *c.Hooked
 	add := func(all []Hooks) ([]Hooks, error) {
@@ -84,8 +84,7 @@ func (s *State) hooked(p *Product, _ uint64, c Command) error {
 	return fmt.Errorf("product %s: plan %d is not in the history: %w", h.Product, h.Plan, ErrStale)
 }
 
-// Timeline are the steps of a plan with the hooks between them. The hooks of one moment run at the same
-// time, so they are one step.
+// Timeline returns a plan's steps together with its hooks, in order. Hooks that run at the same point are parallel, and form one step.
 func (e Entry) Timeline() []promote.Note {
 	var before, after []promote.Note
 	for _, h := range e.Hooks {

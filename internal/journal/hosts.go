@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// HostRecord is what belongs to one machine. Watchers up to 0.3.0 do not know it: a host's next refresh records it again.
+// HostRecord describes one machine: its roles, products and certificates. Watchers up to 0.3.0 drop it; the host's next refresh restores
+// it.
 type HostRecord struct {
 	Name    string     `json:"name"`
 	Address string     `json:"address"`
@@ -22,10 +23,10 @@ type HostRecord struct {
 	Removed time.Time `json:"removed,omitzero"`
 }
 
-// maxHosts bounds the records, for the whole state is one Raft snapshot.
+// maxHosts limits the host records, because the whole state must fit in one Raft snapshot.
 const maxHosts = 10_000
 
-// Is reports whether both describe one machine. The name alone does not say so: two products may each have a db1.
+// Is reports whether both records describe one machine. Equal names are not enough: two products may each have a db1.
 func (h HostRecord) Is(other HostRecord) bool {
 	return h.Name == other.Name && (h.Address == other.Address || h.Has(WatcherHost) && other.Has(WatcherHost) ||
 		slices.ContainsFunc(h.Products, func(product string) bool { return slices.Contains(other.Products, product) }) ||
@@ -40,7 +41,7 @@ func (h HostRecord) HasKey(key string) bool {
 	return slices.ContainsFunc(h.Certificates, func(c Credential) bool { return c.Key == key })
 }
 
-// With adds what part says about the same machine. Of two addresses, part's wins.
+// With returns h merged with part, another record of the same machine. If both have an address, part's wins.
 func (h HostRecord) With(part HostRecord) HostRecord {
 	h.Name, h.Address = part.Name, cmp.Or(part.Address, h.Address)
 	dump := h.Has(DumpHost) || part.Has(DumpHost)
@@ -68,7 +69,7 @@ func (h HostRecord) isOver(now time.Time) bool {
 		!slices.ContainsFunc(h.Certificates, func(c Credential) bool { return c.Expires.IsZero() || c.Expires.After(now) })
 }
 
-// host puts a record in the place of the earlier ones of its machine.
+// host stores a host record, replacing earlier records of the same machine and dropping expired ones.
 func (s *State) host(index uint64, c Command) error {
 	record := *c.Host
 	kept := slices.DeleteFunc(slices.Clone(s.Hosts), func(h HostRecord) bool { return h.Is(record) || h.isOver(c.At) })

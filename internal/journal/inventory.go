@@ -7,10 +7,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// productAdded is the entry of the history with which a product begins.
+// productAdded is the Entry.What of a product's first history entry.
 const productAdded = "product added"
 
-// Planned says that a plan has run for the product since it was added, as far as the history reaches.
+// Planned reports whether the history shows a plan for the product since it was added.
 func (s *State) Planned(product string) bool {
 	for _, e := range slices.Backward(s.History) {
 		if e.Product == product && (e.Plan != 0 || e.What == productAdded) {
@@ -20,8 +20,7 @@ func (s *State) Planned(product string) bool {
 	return false
 }
 
-// inventory sets the inventories that operators wrote. What failoverd itself
-// moves (seats, standing, epoch, ackers) stays with the servers that are known.
+// inventory adds, updates and removes products. Known servers keep what failoverd manages itself: seats, standing, epoch and ackers.
 func (s *State) inventory(index uint64, c Command) error {
 	merged := map[string]topology.Chain{}
 	for _, wanted := range c.Inventory.Chains {
@@ -91,7 +90,7 @@ func (s *State) Merge(wanted topology.Chain) (topology.Chain, error) {
 	return merge(p.Chain, wanted)
 }
 
-// InUseError refuses the removal of a master or an acker.
+// InUseError means that a server cannot be removed because it is the master or a semi-sync replica.
 type InUseError struct {
 	Product string
 	Server  topology.Server

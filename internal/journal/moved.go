@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Moved tells when the web servers took over the config of a promotion. Times are milliseconds since the config was
-// published, 0 when so many did not move in time.
+// Moved records how fast the web servers switched to a new master. Times are milliseconds since the config was published, or 0 if that
+// share did not switch in time.
 type Moved struct {
 	Product string `json:"product"`
 	Epoch   uint64 `json:"epoch"`
@@ -22,10 +22,10 @@ type Moved struct {
 	Missing []string `json:"missing,omitempty"`
 }
 
-// MissingNamed is how many web servers a Moved names.
+// MissingNamed limits how many of the web servers that did not switch to a new master are named in the history.
 const MissingNamed = 20
 
-// String is the result in one line.
+// String summarizes in one line how many web servers switched, and how fast.
 func (m Moved) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d of %d web servers moved to epoch %d", m.Moved, m.Known, m.Epoch)
@@ -41,7 +41,7 @@ func (m Moved) String() string {
 	return b.String()
 }
 
-// moved records a Moved once for each promotion: after a change of leader the next one may find the same.
+// moved records in the history how fast the web servers switched, once for each promotion: a new leader may report it again.
 func (s *State) moved(_ *Product, index uint64, c Command) error {
 	m := *c.Moved
 	for _, e := range s.History {

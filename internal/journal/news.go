@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Incident is something that people are told of twice: when it begins, and when it is over.
-// It stays in the journal until everybody who is to hear of it has heard of both.
+// Incident is a problem that operators are notified of twice: when it begins and when it ends. It stays in the journal until every target
+// has received both messages.
 type Incident struct {
 	// ID is the journal index that began it. No other incident has it.
 	ID uint64 `json:"id"`
@@ -28,10 +28,10 @@ type Incident struct {
 	Targets []Target `json:"targets"`
 }
 
-// Key is the same in both messages of an incident, and in no others.
+// Key returns a deduplication key that the incident's two messages share, and no other message has.
 func (i Incident) Key() string { return fmt.Sprintf("failoverd-%d-%d", i.Began.At.Unix(), i.ID) }
 
-// Message is what people are told.
+// Message is the text of one notification about an incident.
 type Message struct {
 	At time.Time `json:"at"`
 	// Subject is one line, Happened the whole story, Does what failoverd does about it, and Do what
@@ -46,14 +46,14 @@ type Message struct {
 	Lost   *topology.Claim `json:"lost,omitempty"`
 }
 
-// The labels of a message's answers.
+// The labels of the three questions that a notification answers.
 const (
 	AskWrites = "Writes work"
 	AskLost   = "Anything lost"
 	AskDo     = "What to do"
 )
 
-// Lines are the message without its subject: what happened, whether writes work, whether any was lost, what to do, and the rest.
+// Lines returns the notification's body: what happened, whether writes work, whether any were lost, what to do, and what failoverd does.
 func (m Message) Lines() []string {
 	lines := []string{m.Happened}
 	if m.Writes != nil && m.Lost != nil {
@@ -65,13 +65,13 @@ func (m Message) Lines() []string {
 	return slices.DeleteFunc(append(lines, m.Does), func(line string) bool { return line == "" })
 }
 
-// Target is a receiver, and how many of the messages it has, or was not sent for their age.
+// Target is a receiver of notifications, with the number of an incident's messages that were delivered to it or dropped as too old.
 type Target struct {
 	Name string `json:"name"`
 	Got  int    `json:"got"`
 }
 
-// News changes what people are told of. At most one of Begin, End and Got is set.
+// News is the command that opens or closes an incident, or records a delivery. At most one of Begin, End and Got is set.
 type News struct {
 	// Begin is a new incident without an ID. It may be over already.
 	Begin *Incident `json:"begin,omitempty"`
@@ -81,19 +81,19 @@ type News struct {
 	Told uint64 `json:"told,omitempty"`
 }
 
-// Over ends an incident.
+// Over closes an incident, with its final message.
 type Over struct {
 	ID      uint64  `json:"id"`
 	Message Message `json:"message"`
 }
 
-// Got notes that a target has so many of an incident's messages.
+// Got records how many of an incident's messages a notification target has received.
 type Got struct {
 	ID uint64 `json:"id"`
 	Target
 }
 
-// incidentsKept bounds the incidents. The oldest go first.
+// incidentsKept limits the stored incidents. The oldest are dropped first.
 const incidentsKept = 1000
 
 func (s *State) news(index uint64, n News) error {

@@ -23,10 +23,11 @@ var Accounts = []Account{ProbeAccount, ControlAccount, ReplicationAccount, DumpA
 // PasswordSet has a password for each account.
 type PasswordSet map[Account]string
 
-// String keeps the passwords out of whatever prints a state or a command.
+// String hides the passwords, so that printing a state or a command does not leak them.
 func (PasswordSet) String() string { return "(passwords)" }
 
-// Passwords are a product's own. They outlive its inventory, for its servers keep them. Watchers up to 0.3.0 do not know them.
+// Passwords holds one product's own MySQL passwords. They outlive its inventory, because its servers keep them. Watchers up to 0.3.0
+// ignore them.
 type Passwords struct {
 	// ID is the journal index that made the newest set. It is 0 for a product that has the passwords of the watchers' files.
 	ID uint64 `json:"id"`
@@ -36,7 +37,7 @@ type Passwords struct {
 	Rotating bool `json:"rotating,omitempty"`
 }
 
-// PasswordsKept limits the sets of a product. Each costs a login at a server that accepts none.
+// PasswordsKept limits a product's stored password sets. Each costs one login attempt at a server that accepts none.
 const PasswordsKept = 8
 
 // Of returns the passwords of one account, the newest first.

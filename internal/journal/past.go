@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Pasts returns each product's entries since it was added, oldest first: those in Earlier, then those in History. They are read-only.
+// Pasts returns each product's history entries since it was added, oldest first, from Earlier and History. They are read-only.
 func (s *State) Pasts() map[string][]*Entry {
 	out := make(map[string][]*Entry, len(s.Products))
 	for _, entries := range [][]Entry{s.Earlier, s.History} {
@@ -23,18 +23,18 @@ func (s *State) Pasts() map[string][]*Entry {
 	return out
 }
 
-// AddsProduct says that the entry is the first of its product.
+// AddsProduct reports whether the entry records that its product was added.
 func (e Entry) AddsProduct() bool { return e.What == productAdded }
 
-// Promoted says that the entry's plan made another server the master.
+// Promoted reports whether the entry's plan made another server the master.
 func (e Entry) Promoted() bool {
 	return promote.Kind(e.What).Promotes() && (e.Result == ResultDone || e.Result == ResultOvertaken)
 }
 
-// FailedOver says that the entry is that of a failover which made another server the master.
+// FailedOver reports whether the entry records a failover that made another server the master.
 func (e Entry) FailedOver() bool { return e.What == string(promote.Failover) && e.Promoted() }
 
-// Saved says where the entry's plan put the transactions that only one server had. It is nil if the plan saved none.
+// Saved returns where the entry's plan saved a server's errant transactions, or nil if it saved none.
 func (e Entry) Saved() *promote.SavedTransactions {
 	for _, note := range e.Phases {
 		if note.Saved != nil {
@@ -58,7 +58,7 @@ func (e Entry) Title() string {
 	return name
 }
 
-// OpenEntry returns the entry that the open plan would get if it ended now, without ID and result. It is nil if no plan is open.
+// OpenEntry returns the history entry that the open plan would get if it ended now, without ID and result, or nil if no plan is open.
 func (p *Product) OpenEntry() *Entry {
 	if p.Open == nil {
 		return nil
@@ -84,11 +84,11 @@ func (p *Product) OpenEntry() *Entry {
 	return e
 }
 
-// earlierFor is how long Earlier keeps an entry. A failed master may be away for weeks.
+// earlierFor is how long State.Earlier keeps an entry that has left the history. A failed master may be down for weeks.
 const earlierFor = 30 * 24 * time.Hour
 
-// keepEarlier takes an entry that leaves the history, if it tells of a failover or of what became of somebody's writes. In a large
-// fleet the history may not reach back for a day.
+// keepEarlier moves an entry that drops out of History to Earlier, if it concerns a failover or lost, saved or restored writes. In a
+// large fleet, History may cover less than a day.
 func (s *State) keepEarlier(e Entry, now time.Time) {
 	keep := e.FailedOver() || e.Saved() != nil || e.Loss != nil || e.Purpose == promote.TakesInRestored || s.endsEarlierFailover(e)
 	over := func(old Entry) bool {
@@ -104,7 +104,7 @@ func (s *State) keepEarlier(e Entry, now time.Time) {
 	s.Earlier = earlier[max(0, len(earlier)-HistoryKept):]
 }
 
-// endsEarlierFailover says that the entry is the first return of the master that failed in one of the failovers in Earlier.
+// endsEarlierFailover reports whether e records the first return of the failed master of a failover in State.Earlier.
 func (s *State) endsEarlierFailover(e Entry) bool {
 	if e.Returned == "" {
 		return false

@@ -10,8 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// accept opens a plan: refused if one is open or its epoch is not the next, so
-// that no effect ever happens without a committed intent.
+// accept opens a plan. It fails if another is open or the epoch is wrong. No server is changed before this commit.
 func (s *State) accept(p *Product, _ uint64, c Command) error {
 	plan := *c.Accept
 	if p.Open != nil {
@@ -59,7 +58,7 @@ func (s *State) open(product string, id uint64) (*Product, error) {
 	return p, nil
 }
 
-// done notes a finished step. A repeated note of the same step changes nothing.
+// done records a finished step of the open plan, and closes the plan after its last step. A repeat changes nothing.
 func (s *State) done(index uint64, c Command) error {
 	d := *c.Done
 	p, err := s.open(d.Product, d.Plan)
@@ -88,7 +87,7 @@ func (s *State) done(index uint64, c Command) error {
 	return nil
 }
 
-// effect is what a finished step changes in the journal's own picture of the chain.
+// effect updates the stored chain for a finished plan step, such as a new master, seat or set of semi-sync replicas.
 func (p *Product) effect(step promote.Step, note promote.Note, at time.Time) {
 	plan := p.Open.Plan
 	switch step.Goal {
@@ -167,8 +166,8 @@ func (p *Product) effect(step promote.Step, note promote.Note, at time.Time) {
 	}
 }
 
-// cut notes where the history of the epochs before ends. The set of a watcher that
-// knows no cuts is empty.
+// cut records the GTID set at which the new master took over, where earlier epochs end. An older leader sends an empty set: no
+// record.
 func (p *Product) cut(set topology.GTIDSet, at time.Time) {
 	if set.Empty() {
 		return
@@ -184,19 +183,19 @@ func (p *Product) cut(set topology.GTIDSet, at time.Time) {
 	p.Cuts = p.Cuts[max(0, len(p.Cuts)-cutsKept):]
 }
 
-// mayBeArmed notes that a server may offer acknowledgements although it should not.
+// mayBeArmed records that a server may still have semi-sync acknowledgements enabled, although it should not.
 func (p *Product) mayBeArmed(name string) {
 	if !slices.Contains(p.Chain.Armed, name) {
 		p.Chain.Armed = append(slices.Clone(p.Chain.Armed), name)
 	}
 }
 
-// disarmed notes that a server offers what it should, and nothing else.
+// disarmed records that a server no longer sends semi-sync acknowledgements that it should not.
 func (p *Product) disarmed(name string) {
 	p.Chain.Armed = slices.DeleteFunc(slices.Clone(p.Chain.Armed), func(other string) bool { return other == name })
 }
 
-// each changes servers in a copy: what readers have stays as it is.
+// each calls change for each server of the chain. It copies the slice first, so concurrent readers are not affected.
 func (p *Product) each(change func(*topology.Server)) {
 	p.Chain.Servers = append([]topology.Server(nil), p.Chain.Servers...)
 	for i := range p.Chain.Servers {
@@ -204,8 +203,7 @@ func (p *Product) each(change func(*topology.Server)) {
 	}
 }
 
-// seat takes over the seating that a plan was made with, and keeps what was learnt
-// of each server's transactions since then.
+// seat replaces the chain's servers with a plan's list and its seats, but keeps the newer findings about each server.
 func (p *Product) seat(servers []topology.Server) {
 	servers = slices.Clone(servers)
 	for i, s := range servers {
@@ -217,8 +215,7 @@ func (p *Product) seat(servers []topology.Server) {
 	p.Chain.Servers = servers
 }
 
-// promoted takes over what a promotion changes, and keeps what operators may
-// have changed meanwhile.
+// promoted updates the chain to the new master, seats, ackers and epoch in after. It keeps what operators have changed meanwhile.
 func (p *Product) promoted(after topology.Chain, at time.Time) {
 	pardon := slices.ContainsFunc(after.Servers, func(s topology.Server) bool {
 		now, _ := p.Chain.Server(s.Name)
@@ -254,7 +251,7 @@ func (p *Product) promoted(after topology.Chain, at time.Time) {
 	}
 }
 
-// close ends the open plan. end has its result; the rest of the entry is the plan's.
+// close ends the open plan and writes its history entry. end supplies only the result.
 func (s *State) close(index uint64, p *Product, at time.Time, end Entry) {
 	e := p.OpenEntry()
 	e.ID, e.At, e.Result, e.Outcome, e.GaveWay = index, at, end.Result, end.Outcome, end.GaveWay
@@ -264,7 +261,7 @@ func (s *State) close(index uint64, p *Product, at time.Time, end Entry) {
 	p.Open, p.OpenedAt, p.Hooks = nil, time.Time{}, nil
 }
 
-// abort gives a plan up. It is refused once a server may have been opened.
+// abort aborts the open plan, or starts its undo steps. It is refused once the new master may be writable.
 func (s *State) abort(index uint64, c Command) error {
 	p, err := s.open(c.Abort.Product, c.Abort.Plan)
 	if err != nil {
@@ -298,7 +295,7 @@ func (s *State) abort(index uint64, c Command) error {
 	return nil
 }
 
-// supersede takes a promotion that may have happened as having happened.
+// supersede closes an unfinished promotion whose new master may be writable, and treats that server as the master.
 func (s *State) supersede(index uint64, c Command) error {
 	p, err := s.open(c.Supersede.Product, c.Supersede.Plan)
 	if err != nil {

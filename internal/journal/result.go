@@ -7,27 +7,25 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// Result is how something ended that the history tells of. Programs branch on it, and never
-// on the words of Entry.Outcome. Append, never rename.
+// Result is how a plan or event in the history ended. Programs branch on it, never on the text of Entry.Outcome. Append, never rename.
 type Result string
 
 const (
-	// ResultDone is that of a plan that reached its end, and of copies that work.
+	// ResultDone means that a plan finished, or that backups work.
 	ResultDone Result = "done"
-	// ResultTakenBack is that of a plan that was given up and whose undo steps ran.
+	// ResultTakenBack means that a plan was aborted and its undo steps ran.
 	ResultTakenBack Result = "taken-back"
-	// ResultGivenUp is that of a plan that was given up where it stood.
+	// ResultGivenUp means that a plan was aborted without undo steps.
 	ResultGivenUp Result = "given-up"
-	// ResultOvertaken is that of a promotion that happened, or may have, though its plan was not finished.
+	// ResultOvertaken means that a promotion took effect, or may have, although its plan did not finish.
 	ResultOvertaken Result = "overtaken"
-	// ResultSkipped is that of a recovery that was due and not done.
+	// ResultSkipped means that a recovery was due but was not run.
 	ResultSkipped Result = "skipped"
-	// ResultFailed is that of copies, or of a drill, that failed.
+	// ResultFailed means that a backup, a test restore or a check failed.
 	ResultFailed Result = "failed"
 )
 
-// UnmarshalJSON reads an entry. One that a watcher of the first release made has its result
-// in the words of its outcome alone.
+// UnmarshalJSON decodes a history entry. For one from the first release, which has no Result, it derives that from the Outcome text.
 func (e *Entry) UnmarshalJSON(data []byte) error {
 	type plain Entry
 	if err := json.Unmarshal(data, (*plain)(e)); err != nil {
@@ -39,7 +37,7 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// resultIn finds the result in the words of the first release.
+// resultIn derives the Result from the Outcome text of a history entry that the first release wrote.
 func resultIn(outcome string) Result {
 	switch {
 	case outcome == "":

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Credential is a certificate as the journal remembers it. See pki.Identity.
+// Credential identifies a TLS certificate in the journal: its role, name, products and key. See pki.Identity.
 type Credential struct {
 	Role     string    `json:"role"`
 	Name     string    `json:"name"`
@@ -19,7 +19,7 @@ type Credential struct {
 	Authority string `json:"authority,omitempty"`
 }
 
-// Revocation takes the access of certificates back for good. It goes by what a renewal keeps: the key, and since when the key is used.
+// Revocation permanently revokes certificates. It matches by what a renewal keeps: the key, and the time since when the key is in use.
 type Revocation struct {
 	// ID is the journal index that made it.
 	ID uint64 `json:"id"`
@@ -40,7 +40,7 @@ type Revocation struct {
 	RefusedAt time.Time `json:"refusedAt,omitzero"`
 }
 
-// Refusal says that a watcher refused a caller because of a revocation.
+// Refusal is the command that records that a watcher refused a caller with a revoked certificate.
 type Refusal struct {
 	Revocation uint64 `json:"revocation"`
 	Watcher    string `json:"watcher"`
@@ -57,20 +57,20 @@ const (
 )
 
 const (
-	// revocationsKept bounds the revocations, of which none is ever dropped.
+	// revocationsKept limits the revocations. None is ever dropped; further ones are refused.
 	revocationsKept = 2000
-	// refusalEvery is how often the history records the callers of one revocation at most.
+	// refusalEvery is the minimum time between two history entries about refused callers of one revocation.
 	refusalEvery = time.Hour
 	// boundedKept is how many entries of one kind recordBounded keeps.
 	boundedKept = 50
 )
 
-// Covers reports whether the revocation holds for a certificate.
+// Covers reports whether the revocation applies to the certificate.
 func (r Revocation) Covers(c Credential) bool {
 	return slices.Contains(r.Keys, c.Key) || !r.Before.IsZero() && r.IsOwner(c) && !c.Since.After(r.Before)
 }
 
-// IsOwner reports whether a certificate is one of the owner that the revocation names, whenever it was made.
+// IsOwner reports whether the certificate has the revocation's role, name and product, whenever it was issued.
 func (r Revocation) IsOwner(c Credential) bool {
 	return c.Role == r.Role && c.Name == r.Name && (r.Product == "" || slices.Contains(c.Products, r.Product))
 }
@@ -83,12 +83,12 @@ func (r Revocation) Owner() string {
 	return r.Role + " " + r.Name
 }
 
-// RefusalIsDue reports whether the history would record a refused caller now.
+// RefusalIsDue reports whether enough time has passed to record another refused use of the revoked certificate in the history.
 func (r Revocation) RefusalIsDue(now time.Time) bool {
 	return now.Sub(r.RefusedAt).Abs() >= refusalEvery
 }
 
-// Ends reports whether the revocation ends a session. One from before 0.3.0 has no issuer, and ends with the person whom it names.
+// Ends reports whether the revocation ends a panel session. A session from before 0.3.0 has no issuer, and is matched by name.
 func (r Revocation) Ends(s Session) bool {
 	if s.Issuer != nil {
 		return r.Covers(*s.Issuer)
@@ -144,7 +144,8 @@ func (s *State) refusal(index uint64, c Command) error {
 	return nil
 }
 
-// recordBounded is record for what callers with few rights can cause. Such entries push out their own kind, and not the failovers.
+// recordBounded adds a history entry that unprivileged callers can cause. It keeps only boundedKept of each kind, so they cannot push out
+// failovers.
 func (s *State) recordBounded(e Entry) {
 	count := 0
 	for i, old := range slices.Backward(s.History) {

@@ -9,7 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Roll replaces a product's rolling restart. Next has the Version that it was made from, and the ID 0 when it is new.
+// Roll is the command that updates a product's rolling restart. Next.Version is the version it was based on; Next.ID is 0 if
+// new.
 type Roll struct {
 	Product string          `json:"product"`
 	Next    promote.Rolling `json:"next"`
@@ -78,7 +79,8 @@ func (s *State) setRolling(index uint64, p *Product, next promote.Rolling, by En
 	s.record(by)
 }
 
-// rollingStep notes which server the rolling restart holds in maintenance. Anybody else's change of that server's standing ends the hold.
+// rollingStep records which server a rolling restart has put into maintenance. Any other change of that server's standing clears the
+// record.
 func (s *State) rollingStep(index uint64, p *Product, step promote.Step) {
 	if p.Rolling == nil || step.Goal != promote.Standing {
 		return

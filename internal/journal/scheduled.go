@@ -7,14 +7,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Scheduled is a switchover that a person ordered for a later time.
+// Scheduled is a switchover that an operator has requested for a later time.
 type Scheduled struct {
 	At time.Time `json:"at"`
 	// To is the next master, the candidate at that time when empty.
 	To string `json:"to,omitempty"`
 	// Epoch is the chain's as the person saw it.
 	Epoch uint64 `json:"epoch"`
-	// Actor, Via and Why are those of the order, Ordered is its time.
+	// Actor, Via and Why are those of the request, Ordered is its time.
 	Actor   string    `json:"actor"`
 	Via     string    `json:"via,omitempty"`
 	Why     string    `json:"why"`
@@ -25,7 +25,7 @@ type Scheduled struct {
 // or a watcher has to be elected.
 const ScheduledTimeout = 2 * time.Minute
 
-// Due says whether the switchover is to begin now. When it is not to begin at all any more, missed says why.
+// Due reports whether the scheduled switchover should start now. If it can never start any more, missed says why.
 func (s Scheduled) Due(epoch uint64, now time.Time) (due bool, missed string) {
 	switch {
 	case epoch != s.Epoch:
@@ -38,7 +38,7 @@ func (s Scheduled) Due(epoch uint64, now time.Time) (due bool, missed string) {
 	return true, ""
 }
 
-// Schedule keeps a switchover for later, or removes it when Switchover is nil.
+// Schedule is the command that schedules a switchover, or cancels it if Switchover is nil.
 type Schedule struct {
 	Product    string     `json:"product"`
 	Switchover *Scheduled `json:"switchover,omitempty"`

@@ -15,22 +15,21 @@ type Role string
 const (
 	// Viewer reads.
 	Viewer Role = "viewer"
-	// Operator gives the orders that lose no data: switchover, maintenance, pause and the like.
+	// Operator may make requests that lose no data, such as switchover, maintenance and pause.
 	Operator Role = "operator"
-	// Admin gives all orders.
+	// Admin may make all requests.
 	Admin Role = "admin"
 )
 
 // Roles are all roles, the least first.
 var Roles = []Role{Viewer, Operator, Admin}
 
-// Includes says whether the role may do what the other one may.
+// Includes reports whether the role has all permissions of the other role.
 func (r Role) Includes(other Role) bool {
 	return slices.Contains(Roles, other) && slices.Index(Roles, r) >= slices.Index(Roles, other)
 }
 
-// Session lets one browser use the panel until it ends. The browser has a secret, and the
-// journal the hash of it.
+// Session is one browser's login to the panel. The browser has a secret, and the journal stores its hash.
 type Session struct {
 	Hash string `json:"hash"`
 	Name string `json:"name"`
@@ -46,7 +45,7 @@ type Session struct {
 	Issuer *Credential `json:"issuer,omitempty"`
 }
 
-// WayLink is the Way of a session that a link opened.
+// WayLink is the Session.Way of a session that was opened with a login link.
 const WayLink = "link"
 
 // IssuedBy returns the name of the issuer, or "".
@@ -60,7 +59,7 @@ func (s Session) IssuedBy() string {
 // ID names the session without its secret.
 func (s Session) ID() string { return s.Hash[:min(12, len(s.Hash))] }
 
-// Link opens one session, once.
+// Link is a one-time login link that opens a panel session.
 type Link struct {
 	Hash  string    `json:"hash"`
 	Until time.Time `json:"until"`
@@ -80,7 +79,7 @@ type SessionChange struct {
 	End string `json:"end,omitempty"`
 }
 
-// visitsKept bounds the links and the sessions. The oldest go first.
+// visitsKept limits the login links, and the panel sessions. The oldest are dropped first.
 const visitsKept = 1000
 
 func (s *State) visit(index uint64, c Command) error {
@@ -128,7 +127,8 @@ func (s *State) visit(index uint64, c Command) error {
 	return nil
 }
 
-// noteIssuer sets Entry.IssuedBy in the entries that a command has just made. That of a plan comes when the plan ends.
+// noteIssuer records, in the history entries that c has just made, who issued the actor's panel session. A plan's entry gets it when the
+// plan ends.
 func (s *State) noteIssuer(index uint64, c Command) {
 	if c.Accept != nil {
 		s.Products[c.Accept.Product].IssuedBy = c.IssuedBy

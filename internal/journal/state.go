@@ -57,7 +57,7 @@ type Product struct {
 	Cuts []topology.Cut `json:"cuts,omitempty"`
 	// Hooks are those of the open plan that are over.
 	Hooks []Hooks `json:"hooks,omitempty"`
-	// Scheduled is the switchover that a person ordered for a later time, nil when there is none.
+	// Scheduled is the switchover that an operator requested for a later time, nil when there is none.
 	Scheduled *Scheduled `json:"scheduled,omitempty"`
 	// Rolling is the latest rolling restart, nil before the first.
 	Rolling *promote.Rolling `json:"rolling,omitempty"`
@@ -67,15 +67,15 @@ type Product struct {
 	Encryption *Encryption `json:"encryption,omitempty"`
 }
 
-// Head is a published document. The journal decides its version, so a document
-// that followers heard of from a watcher is the one that the store gets.
+// Head is the newest signed config for web servers. The journal assigns its version, so watchers and the object store serve the same
+// bytes.
 type Head struct {
 	Version uint64 `json:"version"`
 	// Body are the signed bytes.
 	Body []byte `json:"body,omitempty"`
 }
 
-// Entry is one line of history.
+// Entry is one event in the history, such as a finished plan or an operator's request.
 type Entry struct {
 	ID      uint64    `json:"id"` // the journal index that made it
 	At      time.Time `json:"at"`
@@ -123,10 +123,10 @@ type Entry struct {
 	Hooks []Hooks `json:"hooks,omitempty"`
 }
 
-// HistoryKept bounds the history, for the whole state is one raft snapshot.
+// HistoryKept limits the history's entries, because the whole state must fit in one Raft snapshot.
 const HistoryKept = 500
 
-// cutsKept limits the cuts. The services that keep copies of a chain have recorded them by then.
+// cutsKept limits the stored promotion points (Product.Cuts). The dump services have recorded older ones by then.
 const cutsKept = 50
 
 // New returns an empty state.

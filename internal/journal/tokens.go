@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// HostRole is something that "failoverd enroll" makes of a host.
+// HostRole is a role that "failoverd enroll" sets a host up for: watcher, database, dump or web.
 type HostRole string
 
 // The roles of a host.
@@ -34,7 +34,7 @@ func JoinRoles(roles []HostRole, separator string) string {
 	return strings.Join(names, separator)
 }
 
-// Token lets one host enroll. The host has a secret, and the journal the hash of it.
+// Token is a one-time token with which a host enrolls. The host has the secret, and the journal stores its hash.
 type Token struct {
 	Hash    string     `json:"hash"`
 	Roles   []HostRole `json:"roles"`
@@ -51,7 +51,7 @@ type Token struct {
 	Replaces *Replaced `json:"replaces,omitempty"`
 }
 
-// Replaced is a host that was taken out for another, or for itself at another address.
+// Replaced identifies the removed host that an enrollment token replaces. It may be the same machine at a new address.
 type Replaced struct {
 	Name string `json:"name"`
 	// UUID is that of its MySQL server, if it had one.
@@ -61,7 +61,7 @@ type Replaced struct {
 // ID names the token without its secret.
 func (t Token) ID() string { return t.Hash[:min(12, len(t.Hash))] }
 
-// Host is a machine that has used a token.
+// Host is the machine that has enrolled with a token.
 type Host struct {
 	Name    string     `json:"name"`
 	Address string     `json:"address"`
@@ -83,7 +83,7 @@ func (h Host) Same(other Host) bool {
 	return h.Name == other.Name && h.Address == other.Address && maps.Equal(h.Keys, other.Keys)
 }
 
-// TokenChange changes the tokens. Exactly one of Create, Use, Port, Revoke and Refusal is set.
+// TokenChange is the command that changes an enrollment token. Exactly one of Create, Use, Port, Revoke and Refusal is set.
 type TokenChange struct {
 	Create *Token `json:"create,omitempty"`
 	// Hash is the token that the other changes are about.
@@ -122,10 +122,10 @@ func (s *State) FirstServer(product string) (Token, bool) {
 	return s.Tokens[at], true
 }
 
-// waits reports whether the token's host is a first server that waits for a second one.
+// waits reports whether the token's host has a new product's first MySQL server, which waits for a second one.
 func (t Token) waits() bool { return t.Host != nil && t.Host.First && !t.Revoked }
 
-// tokens applies a TokenChange.
+// tokens creates, uses or revokes an enrollment token, or records a refused enrollment.
 func (s *State) tokens(index uint64, c Command) error {
 	change := c.TokenChange
 	entry := Entry{ID: index, At: c.At, Actor: c.Actor, Via: c.Via}
@@ -192,7 +192,8 @@ func (s *State) WouldBeFirst(product string, host Host) bool {
 	return !taken || first.Host.Name == host.Name && first.Host.Address == host.Address
 }
 
-// takeFirstPlace is WouldBeFirst. If so, it takes the place from the host's earlier token.
+// takeFirstPlace reports whether the host has a new product's first MySQL server. If so, it clears that mark on the host's earlier
+// token.
 func (s *State) takeFirstPlace(product string, host Host) bool {
 	first := s.WouldBeFirst(product, host)
 	if first {
@@ -201,7 +202,7 @@ func (s *State) takeFirstPlace(product string, host Host) bool {
 	return first
 }
 
-// endWait forgets that a server waits to become the master of the product.
+// endWait clears the mark of the enrolled server that waits to become a new product's master.
 func (s *State) endWait(product string) {
 	if token, waits := s.FirstServer(product); waits {
 		host := *token.Host

@@ -24,7 +24,7 @@ type Verification struct {
 	Replicas []ComparedReplica `json:"replicas"`
 }
 
-// Equality is what a comparison has proved. Append, never rename.
+// Equality is the result of comparing a replica's data with the master's. Its values are stored: append, never rename.
 type Equality string
 
 // A difference counts even where other data could not be compared. Equal data was compared in full.
@@ -37,7 +37,7 @@ const (
 	DataDiffersAlike Equality = "differs-alike"
 )
 
-// ComparedReplica is the result for one replica.
+// ComparedReplica is the result of comparing one replica's data with the master's.
 type ComparedReplica struct {
 	Server string   `json:"server"`
 	Result Equality `json:"result"`
@@ -48,7 +48,7 @@ type ComparedReplica struct {
 	Omitted int `json:"omitted,omitempty"`
 }
 
-// TableFinding is one thing about a table of a replica that is not known to be as at the master.
+// TableFinding describes one way in which a replica's table differs from the master's, or why it could not be compared.
 type TableFinding struct {
 	// Table is quoted as in SQL.
 	Table string      `json:"table"`
@@ -61,7 +61,7 @@ type TableFinding struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// FindingKind says what a replica has or lacks. Append, never rename.
+// FindingKind says how a replica's table differs from the master's. Its values are stored: append, never rename.
 type FindingKind string
 
 // The kinds of finding.
@@ -76,7 +76,7 @@ const (
 	NotCompared       FindingKind = "not-compared"
 )
 
-// Proves is what a finding of this kind says of the replica's data.
+// Proves returns what a finding of this kind means for the replica's data: equal, different or unknown.
 func (k FindingKind) Proves() Equality {
 	switch k {
 	case IndexesDiffer:
@@ -87,7 +87,7 @@ func (k FindingKind) Proves() Equality {
 	return DataDiffers
 }
 
-// And is the result for two parts together.
+// And combines two comparison results: a difference outranks unknown, and unknown outranks equal.
 func (e Equality) And(other Equality) Equality {
 	if e == DataEqual || other == DataDiffers {
 		return other
@@ -109,7 +109,7 @@ func (f TableFinding) String() string {
 	return text
 }
 
-// Result is that of all replicas together.
+// Result returns the combined result of the data comparison over all replicas.
 func (v Verification) Result() Equality {
 	result := DataEqual
 	if v.Stopped != "" || len(v.Replicas) == 0 {
@@ -121,7 +121,7 @@ func (v Verification) Result() Equality {
 	return result
 }
 
-// Reported is the comparison as the API has it, where every difference is DataDiffers. It is nil for nil.
+// Reported returns a copy for the API, with DataDiffersAlike replaced by DataDiffers. It returns nil for nil.
 func (v *Verification) Reported() *Verification {
 	if v == nil {
 		return nil
@@ -136,8 +136,8 @@ func (v *Verification) Reported() *Verification {
 	return &out
 }
 
-// Difference is what all replicas had alike against their master, nil for nothing. It outlasts a promotion while that master is in the
-// chain: it is then the one that differs.
+// Difference returns the difference from the master that all replicas share, or nil. After a promotion it names the former master as the
+// one that differs, for as long as that is in the chain.
 func (v *Verification) Difference(chain topology.Chain) (d *topology.Difference) {
 	if v == nil {
 		return nil
@@ -160,7 +160,7 @@ func (v *Verification) Difference(chain topology.Chain) (d *topology.Difference)
 	return d
 }
 
-// Summary is the result in one line, without the values of keys.
+// Summary describes the data comparison in one line, without key values.
 func (v Verification) Summary() string {
 	var parts []string
 	for _, r := range v.Replicas {
@@ -172,7 +172,7 @@ func (v Verification) Summary() string {
 	return strings.Join(parts, "; ")
 }
 
-// where names the first tables that differ.
+// where returns " in " and the first tables that differ, for use in a sentence, or "" if none does.
 func (r ComparedReplica) where() string {
 	const named = 3
 	var tables []string

@@ -2,7 +2,7 @@ package journal
 
 import "github.com/failoverd/failoverd/internal/topology"
 
-// Verified notes the end of a comparison.
+// Verified is the command that stores the result of comparing the replicas' data with the master's.
 type Verified struct {
 	Product      string       `json:"product"`
 	Verification Verification `json:"verification"`
@@ -10,7 +10,8 @@ type Verified struct {
 	Doubts map[string]topology.Suspicion `json:"doubts,omitempty"`
 }
 
-// verified keeps the result. One of an earlier epoch is about another master, and changes no server.
+// verified stores a data comparison, and sets or clears the doubt about each server's data. One from an earlier epoch changes no
+// server.
 func (s *State) verified(p *Product, index uint64, c Command) error {
 	v := c.Verified.Verification
 	if p.Verification != nil && p.Verification.Began.Equal(v.Began) { // proposed again after a lost answer

@@ -21,7 +21,7 @@ const (
 	accountsAtSQL = `SELECT @@GLOBAL.gtid_executed`
 )
 
-// readLogins notes which accounts can log in. Without the privilege that is unknown.
+// readLogins records which accounts can log in. Without the privilege that is unknown.
 func (s *surveyed) readLogins(ctx context.Context, cn *sql.Conn) {
 	switch logins, err := loginsOf(ctx, cn); {
 	case err == nil:
@@ -31,6 +31,7 @@ func (s *surveyed) readLogins(ctx context.Context, cn *sql.Conn) {
 	}
 }
 
+// loginsOf lists the server's accounts by state: usable, locked, or without an active authentication plugin.
 func loginsOf(ctx context.Context, cn *sql.Conn) (l topology.Logins, err error) {
 	var name string
 	var locked, active, native bool

@@ -53,7 +53,8 @@ func cutStatement(text string) string {
 	return strings.TrimSpace(text)
 }
 
-// unrecorded says what a person has switched off in performance_schema. MySQL records all of it by default.
+// unrecorded lists what performance_schema does not record, each with the setting that enables it. MySQL records all of it by
+// default.
 func unrecorded(ctx context.Context, cn *sql.Conn) (missing []string, err error) {
 	var on, timed, digests bool
 	var consumers string

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// stopApplier sends a statement that stops the applier. MySQL refuses that under LOCK INSTANCE FOR BACKUP: the applier is killed
-// then, as in killPartialTransaction, and the backup goes on.
+// stopApplier runs statement, which stops the applier (SQL thread). MySQL refuses that under LOCK INSTANCE FOR BACKUP: the applier is
+// killed then, as in killPartialTransaction, and the backup goes on.
 func stopApplier(ctx context.Context, cn *sql.Conn, statement string) error {
 	if err := exec(ctx, cn, statement); conn.ErrorNumber(err) != conn.CodeLockedForBackup {
 		return err
@@ -33,8 +33,7 @@ func killPartialTransaction(ctx context.Context, cn *sql.Conn) error {
 	return endApplier(ctx, cn, halfSQL)
 }
 
-// endApplier kills the applier whose session the query names, if it names one, and
-// returns when it names none any more.
+// endApplier kills the applier session whose ID the query returns, if any, and waits until the query returns no row.
 func endApplier(ctx context.Context, cn *sql.Conn, query string) error {
 	var coordinator uint64
 	err := cn.QueryRowContext(ctx, query).Scan(&coordinator)

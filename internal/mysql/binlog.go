@@ -32,8 +32,8 @@ const (
 	binlogSilence = 10 * time.Second
 )
 
-// ReadBinlog implements errant.Source. It reads as a replica does, with the
-// replication account, of a closed server too, but not of one in offline mode.
+// ReadBinlog implements errant.Source. It reads as a replica does, with the replication account. That works on a read-only server, but not
+// in offline mode.
 func (s *Server) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func(event []byte) (more bool, err error)) error {
 	reading := s.cfg
 	reading.Account = s.cfg.Replication.Account
@@ -120,7 +120,7 @@ func (c Config) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield 
 	}
 }
 
-// IsPurged says whether an error of ReadBinlog means that the server no longer has, or never had, what was asked for.
+// IsPurged reports whether an error of ReadBinlog means that the binary log no longer has, or never had, the requested transactions.
 func IsPurged(err error) bool {
 	_, is := errors.AsType[purgedError](err)
 	return is
@@ -130,7 +130,7 @@ func IsPurged(err error) bool {
 // be read at the moment, or by this reader.
 type purgedError struct{ error }
 
-// dialerOf makes connections that end with ctx, which the library does not take.
+// dialerOf returns a dial function whose connections close when ctx ends. The go-mysql library takes no context itself.
 func dialerOf(ctx context.Context) func(context.Context, string, string) (net.Conn, error) {
 	return func(dialing context.Context, network, addr string) (net.Conn, error) {
 		dialer := net.Dialer{Timeout: conn.ConnectTimeout}
@@ -142,8 +142,8 @@ func dialerOf(ctx context.Context) func(context.Context, string, string) (net.Co
 	}
 }
 
-// binlogError makes the library's errors those of the rest of this package: what
-// the server did not say itself is that no answer came.
+// binlogError converts an error of the go-mysql library into a purgedError, or into promote.ErrUnreachable if the server did
+// not send it.
 func binlogError(ctx context.Context, err error) error {
 	var refusal *gomysql.MyError
 	switch {
@@ -157,7 +157,7 @@ func binlogError(ctx context.Context, err error) error {
 	return err
 }
 
-// Columns implements errant.Source.
+// Columns returns the current columns of a table, in order. It implements errant.Source.
 func (s *Server) Columns(ctx context.Context, schema, table string) (columns []errant.Column, err error) {
 	err = s.read(ctx, "columns", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var c errant.Column
@@ -169,7 +169,7 @@ func (s *Server) Columns(ctx context.Context, schema, table string) (columns []e
 // changeAtMost bounds the reading of a binary log for Change.
 const changeAtMost = 10 * time.Second
 
-// Change implements promote.Server.
+// Change describes the first transaction in set that may have changed data or schema, or returns "". It implements promote.Server.
 func (s *Server) Change(ctx context.Context, set topology.GTIDSet) (what string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, changeAtMost)
 	defer cancel()
@@ -177,7 +177,7 @@ func (s *Server) Change(ctx context.Context, set topology.GTIDSet) (what string,
 	return what, conn.WrapError("read errant transactions", err)
 }
 
-// Engine implements errant.Engines.
+// Engine returns the storage engine of a table, or "" if the table does not exist. It implements errant.Engines.
 func (s *Server) Engine(ctx context.Context, schema, table string) (engine string, err error) {
 	err = s.read(ctx, "engine", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		err := cn.QueryRowContext(ctx, engineSQL, schema, table).Scan(&engine)

@@ -7,10 +7,11 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// BootValues are what a running server tells of its variables at the next start, by name. Semi-sync has its new names.
+// BootValues holds, by name, the variables from which a server's settings after its next restart are predicted. Semi-sync has its new
+// names.
 type BootValues map[string]BootValue
 
-// BootValue is one variable: its value now, where that came from, and what is persisted.
+// BootValue is one variable's current value, the source of that value, and its persisted value.
 type BootValue struct {
 	Source    string // VARIABLE_SOURCE, such as COMPILED, GLOBAL, DYNAMIC
 	Now       string
@@ -29,7 +30,7 @@ func bootValuesOf(ctx context.Context, cn *sql.Conn) (BootValues, error) {
 	return out, err
 }
 
-// Next is the variable's value after the next start, empty when that is not certain.
+// Next returns the variable's value after the next restart, or "" if that is not certain.
 func (v BootValues) Next(name string) string {
 	switch b := v[name]; {
 	case b.Persisted != "":
@@ -44,4 +45,5 @@ func (v BootValues) Next(name string) string {
 }
 
 func (v BootValues) open() bool  { return v.Next("super_read_only") == "OFF" }
+// armed reports whether the server will have replica semi-sync on after its next restart.
 func (v BootValues) armed() bool { return v.Next("rpl_semi_sync_replica_enabled") == "ON" }

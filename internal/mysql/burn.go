@@ -12,10 +12,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Burn implements promote.Server. Each empty transaction waits for its
-// acknowledgement like any other, and goes on waiting at the server when the bound
-// is over, for KILL does not end that wait; the next call then waits for its GTID,
-// so that there is never more than one, with one nudge. What is executed was acknowledged.
+// Burn commits an empty transaction for each GTID of set that is not executed yet. It implements promote.Server. Each transaction waits for
+// its semi-sync acknowledgement, and keeps waiting at the server after the timeout, because KILL does not end that wait. The next call then
+// waits for that GTID, so at most one waits, with one Nudge. Whatever is executed was acknowledged.
 func (s *Server) Burn(ctx context.Context, set topology.GTIDSet) error {
 	ending, end := context.WithCancel(ctx)
 	var behind sync.WaitGroup
@@ -51,9 +50,9 @@ func (s *Server) Burn(ctx context.Context, set topology.GTIDSet) error {
 	})
 }
 
-// commitBehind commits nudges while a burned transaction waits. An acker that already has a GTID is never sent it, and
-// acknowledges it together with the next transaction that it is sent. A nudge without an acknowledgement continues to
-// wait, and is sufficient until something was burned.
+// commitBehind calls Nudge while an empty transaction of Burn waits for its acknowledgement. An acker that already has a GTID is never
+// sent it, and acknowledges it together with the next transaction that it is sent. A nudge without an acknowledgement continues to wait,
+// and is sufficient until something was burned.
 func (s *Server) commitBehind(ctx context.Context) {
 	wait := time.NewTicker(20 * time.Millisecond)
 	defer wait.Stop()

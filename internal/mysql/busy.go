@@ -9,10 +9,11 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// gtidOwner is what gtid_owned has behind each GTID: the session that commits it.
+// gtidOwner matches the session ID that follows each GTID in gtid_owned.
 var gtidOwner = regexp.MustCompile(`#\d+`)
 
-// Logged implements promote.Server. A GTID goes from owned to executed at once, so they are read in that order.
+// Logged returns the server's UUID, and the GTIDs that are executed or being committed. It implements promote.Server. A GTID goes from
+// owned to executed at once, so they are read in that order.
 func (s *Server) Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error) {
 	err = s.read(ctx, "read what is logged", s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) error {
 		var owned, executed string
@@ -33,15 +34,16 @@ func (s *Server) Logged(ctx context.Context) (uuid string, logged topology.GTIDS
 	return uuid, logged, err
 }
 
-// SetCommitDelay implements promote.Server. It is sent several times a second to a master that may just have frozen, so it
-// waits only briefly, and its session is not killed afterwards: a setting that arrives late is seen and corrected.
+// SetCommitDelay sets the group commit delay, which throttles writes. It implements promote.Server. It is sent several times a second to a
+// master that may just have frozen, so it waits only briefly, and its session is not killed afterwards: a setting that arrives late is seen
+// and corrected.
 func (s *Server) SetCommitDelay(ctx context.Context, d topology.CommitDelay) error {
 	return s.read(ctx, "set commit delay", s.cfg.Timeout/8, func(ctx context.Context, conn *sql.Conn) error {
 		return exec(ctx, conn, fmt.Sprintf(commitDelaySQL, d.Micros, d.Count))
 	})
 }
 
-// SetSyncs implements promote.Server.
+// SetSyncs turns the disk sync at each commit on, or off at a read-only server. It implements promote.Server.
 func (s *Server) SetSyncs(ctx context.Context, on bool) error {
 	if !on {
 		return s.exec(ctx, "relax syncs", relaxSyncsSQL)

@@ -53,7 +53,7 @@ type channelRow struct {
 	Filters       map[string]string    `json:"filters"`
 }
 
-// lookAtChannels fills in Facts.Sources. They stay unknown if the server refuses the query: the other facts matter more.
+// lookAtChannels fills in Facts.Sources with the replication channels. They stay unknown if the server refuses the query.
 func lookAtChannels(ctx context.Context, cn querier, f *topology.Facts) error {
 	var rows []channelRow
 	err := readRow(ctx, cn, channelsSQL, func(r *row) error { return nameValues(r.bytes(), &rows) })
@@ -111,6 +111,7 @@ func (r channelRow) setup() string {
 // ruleItem is a database, a table or a pattern in a FILTER_RULE, which has them without quotes: "a.t,b.t", or "(from,to)".
 var ruleItem = regexp.MustCompile(`[^,()]+`)
 
+// quotedRule quotes the names in a FILTER_RULE as CHANGE REPLICATION FILTER needs them.
 func quotedRule(filter, rule string) string {
 	return ruleItem.ReplaceAllStringFunc(rule, func(item string) string {
 		switch filter {

@@ -16,10 +16,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Clone implements promote.Server. CLONE INSTANCE FROM runs on its own session, which is released once the old data is
-// gone. The server continues with the copy when its client leaves, but KILL of the session ends it and leaves the server
-// empty, so KillOlderSessions spares it. Clone returns nil once the old data is gone, or when dropping it takes longer
-// than the limit. An error before that means that the data is unchanged.
+// Clone replaces the server's data with a copy of the donor's. It implements promote.Server. CLONE INSTANCE FROM runs on its own
+// session, which is released once the old data is gone. The server continues with the copy when its client leaves, but KILL of the
+// session ends it and leaves the server empty, so KillOlderSessions spares it. Clone returns nil once the old data is gone, or when
+// dropping it takes longer than the limit. An error before that means that the data is unchanged.
 //
 // The server must be closed. CLONE is refused under super_read_only, so only read_only keeps clients out until the old
 // data is gone. Then the server is closed fully again and its link is removed, because a server whose clone failed would
@@ -80,7 +80,7 @@ func (s *Server) Clone(ctx context.Context, donor topology.Server) error {
 	return s.cloneFrom(ctx, op, donor, applies)
 }
 
-// stopApplier stops the SQL thread and says whether it ran.
+// stopApplier stops the SQL thread before a clone, and reports whether it was running.
 func (s *Server) stopApplier(ctx context.Context, op string) (ran bool, err error) {
 	facts, err := s.Look(ctx)
 	if err != nil || facts.Link == nil || facts.Link.SQL != topology.On || facts.Open() {
@@ -101,8 +101,8 @@ func (s *Server) stopApplier(ctx context.Context, op string) (ran bool, err erro
 	return true, fmt.Errorf("%s: the applier is still stopping: %w", op, promote.ErrUnderway)
 }
 
-// undoClone makes a server that does not clone what it was before, or seals it
-// when the old data is gone.
+// undoClone makes the server read-only again after a failed clone, and restarts its applier if applies is set. If the old data is
+// already gone, it calls sealEmptied instead.
 func (s *Server) undoClone(ctx context.Context, applies bool) error {
 	return s.change(ctx, "undo clone", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		facts, err := LookAt(ctx, cn)
@@ -119,7 +119,7 @@ func (s *Server) undoClone(ctx context.Context, applies bool) error {
 	})
 }
 
-// prepareClone gets everything ready that CLONE needs.
+// prepareClone lifts super_read_only, installs the clone plugin if it is missing, and sets the donor and the rate limits.
 func (s *Server) prepareClone(ctx context.Context, cn *sql.Conn, facts topology.Facts, donor topology.Server) error {
 	if err := exec(ctx, cn, halfOpenSQL); err != nil {
 		return err
@@ -133,7 +133,7 @@ func (s *Server) prepareClone(ctx context.Context, cn *sql.Conn, facts topology.
 	return err
 }
 
-// cloneFrom starts the copy and waits until it has taken hold.
+// cloneFrom starts CLONE INSTANCE in the background, and waits until the old data is dropped or the timeout passes.
 func (s *Server) cloneFrom(ctx context.Context, op string, donor topology.Server, applies bool) error {
 	db := sql.OpenDB(s.sessions) // of the pool's connections none is held for hours
 	db.SetMaxOpenConns(1)
@@ -179,8 +179,8 @@ func (s *Server) cloneFrom(ctx context.Context, op string, donor topology.Server
 	}
 }
 
-// tendClone returns once the old data is gone and the server closed for good, or
-// with the error of a clone that was refused before that.
+// tendClone polls a running clone until the old data is dropped and the server is read-only again. It returns the error of a clone that
+// was refused before that.
 func (s *Server) tendClone(ctx context.Context, ended <-chan error, applies bool) error {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
@@ -212,8 +212,8 @@ func (s *Server) tendClone(ctx context.Context, ended <-chan error, applies bool
 	}
 }
 
-// advanceClone does what a clone that is under way needs at its stage. The server is sealed only after DROP DATA, which
-// super_read_only would end halfway.
+// advanceClone rolls back prepared XA transactions while a clone drops the old data, and afterwards calls sealEmptied. That must not
+// happen earlier, because super_read_only would abort DROP DATA halfway.
 func advanceClone(ctx context.Context, cn *sql.Conn, c *topology.Clone) (sealed bool, err error) {
 	switch {
 	case c == nil || c.State != topology.CloneInProgress || !c.Emptied:
@@ -227,7 +227,7 @@ func advanceClone(ctx context.Context, cn *sql.Conn, c *topology.Clone) (sealed 
 	return false, nil // the account may not list them, or another call was first; CLONE reports a lock that stays
 }
 
-// sealEmptied closes a server whose old data is gone and which is being filled.
+// sealEmptied sets super_read_only and removes the replication link of a server whose data a clone has dropped.
 func sealEmptied(ctx context.Context, cn *sql.Conn) error {
 	for _, statement := range []string{closeSQL, resetReplicaSQL} {
 		if err := exec(ctx, cn, statement); err != nil && conn.ErrorNumber(err) != conn.CodeReplicaNotConfigured {
@@ -237,7 +237,7 @@ func sealEmptied(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// cloneStages are those of a clone, in their order (MySQL manual, "The clone_progress Table").
+// cloneStages lists the stages of a clone in order (MySQL manual, "The clone_progress Table").
 var cloneStages = []string{cloneDropStage, "FILE COPY", "PAGE COPY", "REDO COPY", "FILE SYNC", "RESTART", "RECOVERY"}
 
 const cloneDropStage = "DROP DATA"
@@ -247,7 +247,7 @@ type cloneStage struct {
 	percent     *int64
 }
 
-// cloneOf reads what latestCloneSQL gives, nil when the server received no clone.
+// cloneOf parses the result of latestCloneSQL. It returns nil if the server has received no clone.
 func cloneOf(text []byte, executed topology.GTIDSet) (*topology.Clone, error) {
 	var rows []json.RawMessage
 	if len(text) == 0 {
@@ -277,10 +277,10 @@ func cloneOf(text []byte, executed topology.GTIDSet) (*topology.Clone, error) {
 	return &c, nil
 }
 
-// judgeClone says what has become of a clone. A server that crashed during a clone shows "In Progress" indefinitely,
-// with an error and a failed stage. One that was refused for super_read_only shows a failed DROP DATA and has its data.
-// An attempt that does not reach its donor has no stages and hides an earlier one that emptied the server; an empty GTID
-// set reveals that.
+// judgeClone sets the real state and stage of c, and whether the old data is gone. number is the clone's MySQL error number. A
+// server that crashed during a clone shows "In Progress" indefinitely, with an error and a failed stage. One that was refused for
+// super_read_only shows a failed DROP DATA and has its data. An attempt that does not reach its donor has no stages and hides an
+// earlier one that emptied the server; an empty GTID set reveals that.
 func judgeClone(c *topology.Clone, number int64, stages []cloneStage, executed topology.GTIDSet) {
 	const notStarted = "Not Started"
 	dropping := false

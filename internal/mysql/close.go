@@ -13,14 +13,14 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// holdUpTimeout is how long statements that delay a closing may take to end by themselves. After that, failoverd looks
-// for the sessions that run them.
+// holdUpTimeout is how long statements that block super_read_only get to finish by themselves. After that, failoverd looks for their
+// sessions.
 const holdUpTimeout = 100 * time.Millisecond
 
-// closeForWrites closes the server. It waits for the running statements and lets no other begin. This can cause a
-// deadlock that MySQL does not see: a session holds a row lock and cannot begin its next statement, and another
-// session's running statement waits for that row. Such a wait is ended (the client gets error 1317; its transaction
-// could not have been committed here any more). This is done only when nothing else delays the closing.
+// closeForWrites sets super_read_only, which waits for running statements and lets no other begin. This can cause a deadlock that
+// MySQL does not see: a session holds a row lock and cannot begin its next statement, while another session's statement waits for that
+// row. Such a wait is killed, but only if nothing else blocks the change. The client gets error 1317, and could not have committed
+// anyway.
 func (s *Server) closeForWrites(ctx context.Context) error {
 	const op = "set read-only"
 	closed := make(chan error, 1)
@@ -38,7 +38,8 @@ func (s *Server) closeForWrites(ctx context.Context) error {
 	}
 }
 
-// endRowWaits is a best effort: what it cannot do the closing says when it fails.
+// endRowWaits kills the statements that block super_read_only, if all of them wait for row locks. It ignores errors:
+// closeForWrites reports what still blocks it.
 func (s *Server) endRowWaits(ctx context.Context) {
 	_ = s.read(ctx, "end row waits", s.cfg.Timeout/4, func(ctx context.Context, cn *sql.Conn) error {
 		rows, err := cn.QueryContext(ctx, holdUpsSQL)
@@ -67,10 +68,11 @@ func (s *Server) endRowWaits(ctx context.Context) {
 	})
 }
 
-// statementsTimeout is how long a switchover waits for long statements before it closes anything.
+// statementsTimeout is how long a switchover waits for long statements before it makes the master read-only.
 const statementsTimeout = 5 * time.Second
 
-// AwaitStatements implements promote.Server. A session that waits for a row is none of those: a closing ends its wait.
+// AwaitStatements waits for long statements that would block super_read_only. It implements promote.Server. It ignores sessions that
+// wait for a row lock, because closeForWrites kills those waits.
 func (s *Server) AwaitStatements(ctx context.Context) error {
 	for began := time.Now(); ; {
 		who, err := s.longStatements(ctx, " AND t.THREAD_ID NOT IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)")
@@ -89,7 +91,7 @@ func (s *Server) AwaitStatements(ctx context.Context) error {
 	}
 }
 
-// whoHoldsUp names the sessions because of which a closing timed out.
+// whoHoldsUp names the sessions that made SET super_read_only time out, for an error message.
 func (s *Server) whoHoldsUp(ctx context.Context) string {
 	who, err := s.longStatements(ctx, "")
 	switch {
@@ -101,6 +103,7 @@ func (s *Server) whoHoldsUp(ctx context.Context) string {
 	return "held up by " + strings.Join(who, ", ") + ": wait for that, or end it there"
 }
 
+// longStatements describes the sessions that would block super_read_only and have run for a second or more. but is a further SQL condition.
 func (s *Server) longStatements(ctx context.Context, but string) (who []string, err error) {
 	err = s.read(ctx, "look for long statements", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var id, seconds uint64

@@ -30,7 +30,7 @@ func (c Credentials) Accounts() conn.Accounts {
 	return conn.Accounts{Probe: c.Probe, Control: c.Control, Replication: c.Replication.Account}
 }
 
-// Replication is how replicas log in to their source.
+// Replication holds the account and TLS settings with which replicas log in to their source.
 type Replication struct {
 	Account Account
 	// TLS makes the link refuse plain text. Without it the link encrypts where its source offers that.
@@ -44,7 +44,7 @@ type Replication struct {
 	OwnCA bool
 }
 
-// Config says how to reach one server.
+// Config holds the address, accounts and timeouts for one MySQL server.
 type Config struct {
 	// Addr is host:port.
 	Addr string
@@ -52,7 +52,7 @@ type Config struct {
 	Account Account
 	// TLS is required if it is set. With nil, sessions encrypt where the server offers it.
 	TLS *tls.Config
-	// Replication is what Follow gives to replicas, and what looks compare links with.
+	// Replication is what Follow gives to replicas, and what status probes compare links with.
 	Replication Replication
 	// Control is for NewProbe. With it the probe tries the control and the replication login regularly, and sees tables.
 	Control Account
@@ -71,6 +71,7 @@ type Config struct {
 	CloneNetworkRate int
 }
 
+// triesLogins reports whether surveys also test the logins of the control and replication accounts.
 func (c *Config) triesLogins() bool { return c.Control.User != "" }
 
 // Login is the part of c that a session needs.
@@ -84,9 +85,8 @@ func (c Config) withDefaults() (Config, error) {
 	return c, err
 }
 
-// VerifyCA is TLS to servers whose certificate one of the authorities signed, whatever
-// name it has: MySQL's --ssl-mode=VERIFY_CA. A certificate that mysqld makes for itself
-// names no host.
+// VerifyCA returns a TLS configuration that verifies the server's CA but not its host name, like --ssl-mode=VERIFY_CA. A certificate that
+// mysqld makes for itself names no host.
 func VerifyCA(authorities *x509.CertPool) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS12,

@@ -14,7 +14,7 @@ import (
 // StartApplier ends the parking.
 const parking = (1 << 30) * time.Second
 
-// applierSetup is how the applier of a link is set up. It is zero at a server without a link.
+// applierSetup is the delay, auto-position and last error of a replica's applier (SQL thread). It is zero at a server without a link.
 type applierSetup struct {
 	delay        time.Duration // without parking
 	parked       bool
@@ -22,7 +22,8 @@ type applierSetup struct {
 	failure      int64 // the error that stopped it, 0 for none
 }
 
-// unparked splits a SOURCE_DELAY into the delay that a person set and the parking.
+// unparked splits a SOURCE_DELAY into the delay that the operator set, and whether failoverd added parkingDelay to pause the
+// applier.
 func unparked(delay time.Duration) (own time.Duration, parked bool) {
 	return delay % parking, delay >= parking
 }
@@ -40,7 +41,7 @@ func (s *Server) applierSetup(ctx context.Context, op string) (setup applierSetu
 	return setup, err
 }
 
-// SetDelay implements promote.Server.
+// SetDelay sets SOURCE_DELAY and restarts the applier, keeping the relay log. It implements promote.Server.
 func (s *Server) SetDelay(ctx context.Context, delay time.Duration) error {
 	const op = "set the delay"
 	if err := s.stopWithDelay(ctx, op, delay); err != nil {
@@ -61,7 +62,7 @@ func (s *Server) stopWithDelay(ctx context.Context, op string, delay time.Durati
 	})
 }
 
-// whileReceiverRuns sends the statement with the receiver running, and leaves the receiver as it was.
+// whileReceiverRuns runs the statement while the receiver (I/O thread) is started, and then restores the receiver's state.
 func whileReceiverRuns(ctx context.Context, cn *sql.Conn, statement string) error {
 	link, err := linkOf(ctx, cn)
 	if err != nil {

@@ -13,12 +13,10 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// WakeEvents implements promote.Server. The server must be open. Every event that
-// is asleep here is altered one way or the other, those to be left first, so that
-// afterwards no replica of this server shows an event as switched off by a person:
-// only the servers that are out of its reach do, and they as it was before. Its
-// definer, SQL mode, time zone and comment stay. What one event refuses does not
-// keep the others asleep; the error names the statements.
+// WakeEvents enables the scheduled events that replication had disabled here, except those in leave, which it sets to DISABLE. It
+// implements promote.Server. The server must be writable. The events in leave come first, so that afterwards no replica of this server
+// shows an event as disabled by an operator; servers out of its reach show them as before. Definer, SQL mode, time zone and comment stay.
+// One event that fails does not stop the others, and the error names the statements.
 //
 // The scheduler itself needs nothing: where super_read_only stopped it (after one
 // line in the error log: no event runs on a closed server, and none is an errant
@@ -66,6 +64,7 @@ func (s *Server) WakeEvents(ctx context.Context, leave []string) (woken int, err
 
 type event struct{ schema, name, definer string }
 
+// asleep lists the scheduled events that have the status REPLICA_SIDE_DISABLED and came from another server.
 func asleep(ctx context.Context, cn *sql.Conn) (events []event, err error) {
 	var e event
 	err = conn.EachRow(ctx, cn, asleepSQL, []any{&e.schema, &e.name, &e.definer}, func() { events = append(events, e) })

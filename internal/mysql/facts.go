@@ -20,7 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// variables are what Facts.Settings holds: what the requirements look at on every tick.
+// variables lists the global variables that each status probe reads into Facts.Settings.
 var variables = []variable{
 	{name: "binlog_group_commit_sync_no_delay_count"}, {name: "binlog_group_commit_sync_delay"}, // in this order: see commitDelaySQL
 	{name: "binlog_error_action"}, {name: "binlog_format"}, {name: "binlog_row_metadata"}, {name: "clone_valid_donor_list"},
@@ -42,11 +42,11 @@ type variable struct {
 	flag bool // shown as ON or OFF, and 1 or 0 in an expression
 }
 
-// A look costs the server half as much when it names the variables, but fails when
-// one does not exist, as those of a plugin that is not installed; performance_schema
-// goes through all there are.
+// settingsByName and settingsByTable are SQL expressions that read the probed variables. The first halves the cost of a status probe,
+// but fails if a variable does not exist, as with a missing plugin. The second scans all of performance_schema.global_variables.
 var settingsByName, settingsByTable = settingsExpressions()
 
+// settingsExpressions returns two SQL expressions that read the probed variables as JSON: through @@GLOBAL, and from performance_schema.
 func settingsExpressions() (byName, byTable string) {
 	var values, names []string
 	for _, v := range variables {
@@ -69,7 +69,7 @@ type idleEvent struct {
 	ours         bool // it came about on this server, and not by replication
 }
 
-// UnmarshalJSON reads the array that factsSQL makes of one.
+// UnmarshalJSON parses an array of name, status and origin, as disabledEventsSQL returns it.
 func (e *idleEvent) UnmarshalJSON(text []byte) error {
 	var ours int
 	if err := json.Unmarshal(text, &[]any{&e.name, &e.status, &ours}); err != nil {
@@ -79,12 +79,13 @@ func (e *idleEvent) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
+// lookAtEvents records in f the scheduled events that are not enabled.
 func lookAtEvents(ctx context.Context, cn querier, f *topology.Facts) error {
 	return readRow(ctx, cn, disabledEventsSQL, func(r *row) error { return readEvents(f, r.bytes(), r.flag()) })
 }
 
-// readEvents notes which events are asleep because they came by replication, and,
-// if the account may see events, which a person switched off here.
+// readEvents counts in f the scheduled events that replication has disabled. If they are visible to the account, it also lists
+// those that an operator disabled.
 func readEvents(f *topology.Facts, text []byte, visible bool) error {
 	if visible {
 		f.DisabledEvents = []string{}
@@ -108,8 +109,7 @@ func readEvents(f *topology.Facts, text []byte, visible bool) error {
 	return nil
 }
 
-// never is the silence of a link that was never heard, when its IO thread is not
-// even connected: longer than any policy.
+// never is the silence reported for a link that is not connected and has never heard from its source. It exceeds every policy limit.
 const never = 24 * time.Hour
 
 // counters are the status variables of factsSQL. Those of a plugin that is not installed are missing.
@@ -121,7 +121,7 @@ type counters struct {
 	Waiting     string `json:"rpl_semi_sync_source_wait_sessions"`
 }
 
-// take reads the columns of factsSQL in their order, but for the last.
+// take parses a row of factsSQL into f. It leaves the last column to the caller.
 func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	f.UUID, f.Version, f.ServerID = r.text(), r.text(), uint32(r.integer())
 	f.ReadOnly, f.SuperReadOnly, f.Offline = r.flag(), r.flag(), r.flag()
@@ -189,8 +189,8 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	return nil
 }
 
-// processOf names a run of mysqld by its process id and the moment of its start. The server calculates Uptime as the time of
-// the statement less that moment, so the difference stays the same whatever becomes of its clock, also below zero.
+// processOf identifies one run of mysqld by its process ID and start time. The server calculates Uptime as the time of the statement
+// less that moment, so the difference stays the same whatever becomes of its clock, also below zero.
 func processOf(pid, now int64, uptime string) string {
 	seconds, err := strconv.ParseUint(uptime, 10, 64)
 	if negative, wrong := strconv.ParseInt(uptime, 10, 64); err != nil && wrong == nil {
@@ -199,8 +199,8 @@ func processOf(pid, now int64, uptime string) string {
 	return strconv.FormatInt(pid, 10) + "@" + strconv.FormatInt(now-int64(seconds), 10)
 }
 
-// silence is the age of the latest sign from the source. A connected link that
-// has not had its first heartbeat yet counts as just heard.
+// silence returns the time since the last heartbeat or transaction from the source. The arguments are their ages in microseconds. A
+// connected link that has not had its first heartbeat yet counts as just heard.
 func silence(io topology.ThreadState, heartbeat, queued sql.NullFloat64) time.Duration {
 	age := math.Inf(1)
 	for _, a := range []sql.NullFloat64{heartbeat, queued} {
@@ -222,6 +222,7 @@ func silence(io topology.ThreadState, heartbeat, queued sql.NullFloat64) time.Du
 // number in the error log.
 var unreadable = []int64{1594, 13121, 1593, 13117}
 
+// replicationError formats the error of a replication thread without passwords or row values. It returns "" for number 0.
 func replicationError(number int64, message string) string {
 	if number == 0 {
 		return ""
@@ -229,7 +230,7 @@ func replicationError(number int64, message string) string {
 	return fmt.Sprintf("error %d: %s", number, sqltext.ApplierErrorWithoutSecrets(int(number), message))
 }
 
-// nameValues reads what JSON_OBJECTAGG made; no rows give NULL.
+// nameValues parses the result of JSON_OBJECTAGG or JSON_ARRAYAGG. NULL, which means no rows, changes nothing.
 func nameValues(text []byte, into any) error {
 	if len(text) == 0 {
 		return nil

@@ -12,10 +12,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// singleLook lets one Look at a time be at the server. A replica that cannot write its
-// relay log answers nothing that concerns replication, while all else goes on; the
-// statement stays there, deaf to KILL and max_execution_time, when its client has
-// gone. Were each Look to leave one behind, they would use up max_connections.
+// singleLook is the connection for status probes. It allows one query at a time. A replica that cannot write its relay log blocks every
+// query about replication, and such a query survives KILL, max_execution_time and its client. If each probe left one behind, they would use
+// up max_connections.
 type singleLook struct {
 	turn    *semaphore.Weighted
 	session *session // nil until connected; guarded by turn
@@ -30,8 +29,8 @@ func newLooks() *singleLook {
 	return &singleLook{turn: semaphore.NewWeighted(1), hangUp: func() {}}
 }
 
-// Look gathers the full facts in one round trip, within LookTimeout. When that is
-// not enough it goes on without its caller, and the next one waits for it to end.
+// Look reads the server's status in one round trip, within LookTimeout. After a timeout the query continues in the background, and the
+// next call waits for it.
 func (p *Probe) Look(ctx context.Context) (*topology.Facts, error) {
 	facts := new(topology.Facts)
 	err := p.read(ctx, func(ctx context.Context, cn querier) (err error) {
@@ -44,8 +43,8 @@ func (p *Probe) Look(ctx context.Context) (*topology.Facts, error) {
 	return facts, nil
 }
 
-// read runs f on the session of the looks. After an error f may still run. Its context does not end, which saves the driver
-// the work of watching it: what ends f is the end of its connection.
+// read runs f on the connection for status probes. After an error, f may still be running. Its context is never canceled, which
+// saves the driver from watching it: closing the connection stops f.
 func (p *Probe) read(ctx context.Context, f func(context.Context, querier) error) error {
 	if ends, bounded := ctx.Deadline(); !bounded || time.Until(ends) > p.cfg.LookTimeout {
 		var cancel context.CancelFunc
@@ -76,7 +75,7 @@ func (p *Probe) read(ctx context.Context, f func(context.Context, querier) error
 	}
 }
 
-// try runs f on the standing session or a new one, and drops a session that is broken.
+// try runs f on the open session or a new one, and closes the session if it is broken.
 func (l *singleLook) try(cfg Config, f func(context.Context, querier) error) error {
 	if l.session == nil {
 		if err := l.connect(cfg); err != nil {
@@ -122,7 +121,7 @@ func (l *singleLook) setUnderway(underway bool) {
 	l.underway, l.givenUp = underway, false
 }
 
-// endsBy says how to give up from now on, and does it if that was asked for.
+// endsBy sets the function that aborts the running query. It calls it at once if an abort was already requested.
 func (l *singleLook) endsBy(hangUp func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -131,7 +130,7 @@ func (l *singleLook) endsBy(hangUp func()) {
 	}
 }
 
-// giveUp ends the connection of the look that is under way, if there is one.
+// giveUp closes the connection if a query is running.
 func (l *singleLook) giveUp() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,7 +140,7 @@ func (l *singleLook) giveUp() {
 	}
 }
 
-// end gives up, and returns when nothing is under way and the session has ended.
+// end aborts the running query, waits for it to return, and closes the session.
 func (l *singleLook) end() {
 	l.giveUp()
 	_ = l.turn.Acquire(context.Background(), 1)
@@ -149,11 +148,11 @@ func (l *singleLook) end() {
 	l.drop()
 }
 
-// helpers take work from beside.
+// helpers passes functions to goroutines that wait for reuse.
 var helpers = make(chan func())
 
-// beside runs f on another goroutine. One that has ended its work waits a moment for more: with hundreds of chains there are
-// thousands of looks in a second, and a new goroutine grows its stack several times for each.
+// beside runs f on another goroutine, and reuses an idle one if possible. Hundreds of chains make thousands of probes a second, and a
+// new goroutine would grow its stack several times for each.
 func beside(f func()) {
 	select {
 	case helpers <- f:

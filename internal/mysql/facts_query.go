@@ -15,19 +15,20 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// factsQuery remembers how a server can be looked at, and what of it changes rarely.
+// factsQuery runs the status query (factsSQL) on one server. It remembers which variant of the query works there, and caches values
+// that rarely change.
 type factsQuery struct {
-	// often says that it looks every second: what matters at a server that takes writes is asked there alone.
+	// often is set for probes that run every second. They read what matters only at a writable server only there.
 	often       bool
 	byTable     atomic.Bool // some variable does not exist, or the clones may not be seen
-	oldPlugins  atomic.Bool // the semi-sync variables had their old names at the latest look by table
+	oldPlugins  atomic.Bool // the semi-sync variables had their old names at the latest probe by table
 	replication Replication // what links are compared with
 	settings    parsed[*settings]
 	replicas    parsed[[]topology.Replica]
 	survey      survey
 }
 
-// parsed keeps what was made of a column that seldom changes, for as long as the server sends the same text. Nobody changes the value.
+// parsed caches the parsed value of a column for as long as the server returns the same text. Callers must not modify the value.
 type parsed[T any] struct{ latest atomic.Pointer[hashed[T]] }
 
 type hashed[T any] struct {
@@ -37,6 +38,7 @@ type hashed[T any] struct {
 
 var textSeed = maphash.MakeSeed()
 
+// of returns the cached value if text is unchanged, and otherwise parses text.
 func (p *parsed[T]) of(text []byte, parse func([]byte) (T, error)) (T, error) {
 	hash := maphash.Bytes(textSeed, text)
 	if known := p.latest.Load(); known != nil && known.hash == hash {
@@ -49,7 +51,7 @@ func (p *parsed[T]) of(text []byte, parse func([]byte) (T, error)) (T, error) {
 	return value, err
 }
 
-// settings are a server's variables.
+// settings holds a server's probed global variables, and the semi-sync state and commit delay derived from them.
 type settings struct {
 	partial []string
 	values  map[string]string
@@ -60,8 +62,10 @@ type settings struct {
 	delay  topology.CommitDelay
 }
 
+// commonValues lets all servers share one copy of frequent variable values.
 var commonValues = map[string]string{"ON": "ON", "OFF": "OFF", "1": "1", "STRICT": "STRICT", "ABORT_SERVER": "ABORT_SERVER"}
 
+// takeSettings parses the JSON column of global variables into f.
 func (g *factsQuery) takeSettings(text []byte, f *topology.Facts) error {
 	known, err := g.settings.of(text, settingsOf)
 	if err != nil {
@@ -73,6 +77,7 @@ func (g *factsQuery) takeSettings(text []byte, f *topology.Facts) error {
 	return nil
 }
 
+// settingsOf parses a JSON object of global variables.
 func settingsOf(text []byte) (*settings, error) {
 	read := make(map[string]string, len(variables))
 	if err := nameValues(text, &read); err != nil {
@@ -108,7 +113,7 @@ func renameOld(read map[string]string) (aliases map[string]string) {
 	return aliases
 }
 
-// at gathers the facts of the server in one round trip, and one more for its events.
+// at reads the server's status and adds the results of the latest survey. It takes one round trip, and one more for scheduled events.
 func (g *factsQuery) at(ctx context.Context, cn querier) (topology.Facts, error) {
 	sent := time.Now()
 	f, err := g.look(ctx, cn)
@@ -123,6 +128,8 @@ func (g *factsQuery) at(ctx context.Context, cn querier) (topology.Facts, error)
 	return f, nil
 }
 
+// look reads the server's status with the cheap variant of factsSQL. It falls back to performance_schema if a variable or
+// the clone tables are missing.
 func (g *factsQuery) look(ctx context.Context, cn querier) (topology.Facts, error) {
 	if !g.byTable.Load() {
 		statement := factsByName
@@ -157,23 +164,25 @@ func (g *factsQuery) look(ctx context.Context, cn querier) (topology.Facts, erro
 	return f, err
 }
 
-// noClones says that nothing can be known of clones: the tables exist only while the plugin is installed, and an account
-// of an older setup may not be allowed to read them.
+// noClones reports whether an error number means that the clone tables cannot be read. They exist only while the plugin is
+// installed, and an older account may lack the privilege.
 func noClones(number uint16) bool {
 	return number == conn.CodeNoSuchTable || number == conn.CodeTableDenied
 }
 
-// The settings by name include a variable that exists where the tables of the clones do.
+// The variants of the status query. Those by name include a variable of the clone plugin, so they fail without its tables.
 var (
 	factsByName    = fmt.Sprintf(factsSQL, settingsByName, latestCloneSQL)
 	factsByOldName = fmt.Sprintf(factsSQL, conn.OldSemiSyncNames(settingsByName), latestCloneSQL)
 	factsByTable   = fmt.Sprintf(factsSQL, settingsByTable, "NULL")
 )
 
+// isUsual reports whether query is a variant of factsSQL. Sessions keep that statement prepared.
 func isUsual(query string) bool {
 	return query == factsByName || query == factsByOldName || query == factsByTable
 }
 
+// read runs statement, a variant of factsSQL, and then the follow-up queries that its result calls for.
 func (g *factsQuery) read(ctx context.Context, cn querier, statement string) (f topology.Facts, err error) {
 	queueing := false
 	err = readRow(ctx, cn, statement, func(r *row) error {
@@ -201,7 +210,7 @@ func (g *factsQuery) read(ctx context.Context, cn querier, statement string) (f 
 	return f, err
 }
 
-// on is at, for a session of a pool.
+// on reads the server's status over a database/sql connection.
 func (g *factsQuery) on(ctx context.Context, cn *sql.Conn) (f topology.Facts, err error) {
 	err = direct(cn, func(cn querier) error {
 		f, err = g.at(ctx, cn)
@@ -210,7 +219,7 @@ func (g *factsQuery) on(ctx context.Context, cn *sql.Conn) (f topology.Facts, er
 	return f, err
 }
 
-// LookAt is for callers that look once. It leaves out what a survey finds.
+// LookAt reads a server's status once, without the slow checks of a survey.
 func LookAt(ctx context.Context, cn *sql.Conn) (topology.Facts, error) {
 	return new(factsQuery).on(ctx, cn)
 }

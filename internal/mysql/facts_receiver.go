@@ -9,17 +9,17 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// longTransfer is from how long on a transaction that is being received is worth a second query.
+// longTransfer is how long the receiver must have been getting one transaction before its progress is worth a second query.
 const longTransfer = 50 * time.Millisecond
 
-// writingStates are those of an IO thread that writes its relay log. The word "master" is that of early releases of 8.0.
+// writingStates lists the states of an I/O thread that is writing its relay log. The word "master" is that of early releases of 8.0.
 var writingStates = []string{
 	"Waiting for disk space", "Queueing source event to the relay log", "Queueing master event to the relay log",
 	"Flushing relay log and source info repository.", "Flushing relay log and master info repository.",
 }
 
-// lookAtReceiver notes what the IO thread does, if its link has been silent for longer than it should. queueing says that it has
-// begun a transaction.
+// lookAtReceiver records in link what the I/O thread is doing, if the source has been silent for too long. queueing means that the
+// thread is in the middle of a transaction.
 func lookAtReceiver(ctx context.Context, cn querier, link *topology.Link, queueing bool) error {
 	quiet := link.Heartbeat.Std() + time.Second
 	if queueing {

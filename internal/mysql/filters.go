@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// takeFilters reads the columns of filtersSQL. They are NULL at nearly every server.
+// takeFilters parses into f the columns of filtersSQL: replication filters and named channels. They are NULL at nearly every server.
 func takeFilters(r *row, f *topology.Facts) error {
 	for range 2 {
 		if text := r.bytes(); len(text) > 0 {
@@ -41,6 +41,7 @@ func takeFilters(r *row, f *topology.Facts) error {
 	return nil
 }
 
+// addPartial adds settings to f.Partial, which lists why the server may hold only part of the data. The list stays sorted and unique.
 func addPartial(f *topology.Facts, more []string) {
 	if len(more) > 0 {
 		f.Partial = slices.Concat(f.Partial, more)
@@ -49,8 +50,8 @@ func addPartial(f *topology.Facts, more []string) {
 	}
 }
 
-// partialSettings are the entries of Facts.Partial that come from variables: those with which a server may be neither master nor donor,
-// although it takes part.
+// partialSettings returns the variable settings that belong in Facts.Partial: a server with one stays in the chain, but may be neither
+// master nor donor.
 func partialSettings(values map[string]string) (out []string) {
 	alone := topology.Chain{Servers: []topology.Server{{Seat: topology.Master}}}
 	for _, u := range alone.Fitness(map[string]topology.Facts{"": {Settings: values}}).Unmet("") {
@@ -61,7 +62,7 @@ func partialSettings(values map[string]string) (out []string) {
 	return out
 }
 
-// unloggedOf are the databases that the binary log is limited to, or leaves out.
+// unloggedOf returns the server's binlog_do_db and binlog_ignore_db settings.
 func unloggedOf(ctx context.Context, cn *sql.Conn) (out []string, err error) {
 	var unused, only, without string
 	into := []any{&unused, &unused, &only, &without, &unused}

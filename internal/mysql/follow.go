@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Follow implements promote.Server.
+// Follow makes the server replicate from source, with at least the given TLS. It implements promote.Server.
 func (s *Server) Follow(ctx context.Context, source topology.Server, tls topology.LinkTLS) error {
 	op := "follow " + source.Name
 	account := s.replicaLogin(ctx, source.Addr())
@@ -47,9 +47,9 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 	})
 }
 
-// moveLink runs connect with the receiver stopped and the applier running, which keeps the relay log. Neither lag, nor a lock,
-// nor a delay holds that up, nor a statement that fails: a parked applier does not get to it. The applier rolls half a transaction back
-// when it comes to the first event of the new source.
+// moveLink changes the source by calling connect while the receiver is stopped and the applier runs, which keeps the relay log. Lag, locks
+// and delays do not block that. Nor does a failing statement, because a parked applier never reaches it. The applier rolls back a partial
+// transaction when it reaches the first event of the new source.
 func (s *Server) moveLink(ctx context.Context, op string, setup applierSetup,
 	connect func(context.Context, *sql.Conn, linkState) error) error {
 	before, err := s.link(ctx, op)
@@ -86,7 +86,7 @@ func (s *Server) moveLink(ctx context.Context, op string, setup applierSetup,
 	return err
 }
 
-// EmptyRelayLog implements promote.Server. Any change of a link whose threads are both stopped discards the relay log.
+// EmptyRelayLog discards the relay log by changing the link while both threads are stopped. It implements promote.Server.
 func (s *Server) EmptyRelayLog(ctx context.Context) error {
 	const op = "empty relay log"
 	before, err := s.link(ctx, op)

@@ -11,8 +11,9 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// FreeLogins implements promote.Server. The order of its steps keeps two promises: no client gets OK for a commit that
-// no acker acknowledged, and nothing is written that does not wait for an acknowledgement.
+// FreeLogins makes read-only a master at which commits that wait for semi-sync block all logins. It implements promote.Server. The order of
+// its steps keeps two promises: no client gets OK for a commit that no acker acknowledged, and nothing is written that does not wait for an
+// acknowledgement.
 //
 //  1. The closing is begun. It waits for the waiting commits, and holds back all others.
 //  2. Clients are disconnected. A client whose commit waits learns nothing, and the commit continues to wait.
@@ -61,7 +62,7 @@ func (s *Server) FreeLogins(ctx context.Context) error {
 	return errors.Join(err, s.waitAgain(context.WithoutCancel(ctx), op))
 }
 
-// twoSessions are the standing ones, or whichever can be had.
+// twoSessions returns two sessions: the spare ones if possible, and otherwise any that it can open.
 func (s *Server) twoSessions(ctx context.Context) (first, second *sql.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
@@ -75,7 +76,7 @@ func (s *Server) twoSessions(ctx context.Context) (first, second *sql.Conn, err 
 	return first, second, nil
 }
 
-// waitAgain switches semi-sync on again at a server that stays open.
+// waitAgain switches source semi-sync back on at a server that stays writable.
 func (s *Server) waitAgain(ctx context.Context, op string) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
@@ -86,11 +87,11 @@ func (s *Server) waitAgain(ctx context.Context, op string) error {
 	return s.changeOn(ctx, cn, op, func(ctx context.Context, cn *sql.Conn) error { return execSemiSync(ctx, cn, sourceSemiSyncAgainSQL) })
 }
 
-// closingTimeout is longer than FreeLogins takes.
+// closingTimeout limits the SET super_read_only that FreeLogins starts. It is longer than FreeLogins takes.
 const closingTimeout = time.Minute
 
-// letGo ends what waits for an acknowledgement once the session's closing holds back all
-// else. It has nothing to do when the closing is over.
+// letGo disconnects the clients and switches semi-sync off, once the SET super_read_only of session closing is pending and
+// so blocks all other writes. It does nothing if that statement finishes first, which over signals.
 func letGo(ctx context.Context, cn *sql.Conn, closing uint64, over <-chan struct{}, progress func()) error {
 	for {
 		var pending bool // super_read_only itself shows as on by now
@@ -113,7 +114,7 @@ func letGo(ctx context.Context, cn *sql.Conn, closing uint64, over <-chan struct
 	}
 }
 
-// cutClients ends the sessions of everybody but failoverd, the replicas and the recipients of a clone.
+// cutClients kills all sessions except those of failoverd, replicas and clone recipients.
 func cutClients(ctx context.Context, cn *sql.Conn, progress func()) error {
 	ids, err := conn.Column[uint64](ctx, cn, clientsSQL)
 	if err != nil {

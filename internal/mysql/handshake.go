@@ -18,7 +18,7 @@ import (
 // same one.
 const greetingTimeout = 3 * time.Second
 
-// greeting is a connection on its way.
+// greeting is a connection attempt that runs in the background.
 type greeting struct {
 	connected chan struct{} // closed when TCP is connected
 	done      chan struct{} // closed when conn and err are set
@@ -28,8 +28,8 @@ type greeting struct {
 	err       error
 }
 
-// greet begins a connection. The TCP connect is bounded by ctx, so that each ping
-// sends a packet of its own; the handshake is not.
+// greet starts a connection attempt in the background. ctx limits the TCP connect, so that each ping sends a packet of its
+// own, but not the MySQL handshake.
 func (p *Probe) greet(ctx context.Context) *greeting {
 	own, cancel := context.WithTimeout(context.WithoutCancel(ctx), greetingTimeout)
 	g := &greeting{connected: make(chan struct{}), done: make(chan struct{})}

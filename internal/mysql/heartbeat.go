@@ -16,15 +16,13 @@ import (
 // HeartbeatDatabase holds the table of the write probes.
 const HeartbeatDatabase = "failoverd"
 
-// HeartbeatTable are the statements that make the table of the write probes, and
-// let the probe account write it: run them as root on the master, whence they
-// replicate. They may be repeated.
+// HeartbeatTable returns the statements that create the table for write probes and let the probe account write to it. Run them as root
+// on the master, from which they replicate. They are idempotent.
 func HeartbeatTable(c Credentials) []string {
 	return append(append([]string{}, CreateHeartbeatSQL...), "GRANT "+heartbeatPrivileges+" ON "+heartbeatTable+" TO "+conn.Grantee(c.Probe))
 }
 
-// heartbeatSession is the session of one probe's heartbeats. It is apart from the others, for
-// a write may hang for as long as it likes.
+// heartbeatSession is the session for write probes. It is separate from the others, because a write may hang indefinitely.
 type heartbeatSession struct {
 	turn *semaphore.Weighted
 	cn   conn.Wire // nil until connected; guarded by turn
@@ -35,11 +33,9 @@ type heartbeatSession struct {
 
 func newHeart() heartbeatSession { return heartbeatSession{turn: semaphore.NewWeighted(1)} }
 
-// Beat commits this watcher's row of the heartbeat table. It waits for as long as
-// ctx allows, and for an earlier Beat to end. answered says that the server said
-// anything: that the row is committed when err is nil, else why it will not be
-// (read-only, the table is missing or locked), which no dead or hanging
-// server does. It is false when ctx ended or the connection was lost first.
+// Beat commits this watcher's row in the heartbeat table. It waits as long as ctx allows, also for an earlier Beat. answered is true if the
+// server committed or refused the write (read-only, table missing or locked), which a dead or hung server never does. It is false if ctx
+// ended or the connection was lost first.
 func (p *Probe) Beat(ctx context.Context, watcher string) (answered bool, err error) {
 	if err := p.heart.turn.Acquire(ctx, 1); err != nil {
 		return false, fmt.Errorf("heartbeat: an earlier one is still waiting: %w", err)
@@ -63,7 +59,7 @@ func (p *Probe) Beat(ctx context.Context, watcher string) (answered bool, err er
 	return conn.ErrorNumber(err) != 0 && !hangs, fmt.Errorf("heartbeat: %w", err)
 }
 
-// beat sends one write, on the standing session or a new one.
+// beat sends one heartbeat write, on the open session or a new one.
 func (p *Probe) beat(ctx context.Context, watcher string) error {
 	h := &p.heart
 	if h.cn == nil {
@@ -110,9 +106,8 @@ func (h *heartbeatSession) hangUp() {
 	}
 }
 
-// Lag is how old the newest heartbeat is that arrived at this server, by the clocks
-// of this server and the master: for people to read, and to decide nothing by.
-// Any error, such as that there is no heartbeat, means that it is not known.
+// Lag returns the age of the newest replicated heartbeat. It depends on the clocks of this server and the master, so use it for display
+// only. Any error, such as a missing heartbeat, means that the lag is unknown.
 func (p *Probe) Lag(ctx context.Context) (time.Duration, error) {
 	var age int64
 	err := p.read(ctx, func(ctx context.Context, cn querier) error {

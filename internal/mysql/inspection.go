@@ -19,7 +19,7 @@ type Inspection struct {
 	PreparedXAKnown bool
 }
 
-// Inspect reads the facts and the values at the next start. The caller's next queries are sent in the same round trip.
+// Inspect reads a server's status, and its variables after the next restart. The queries in next are prefetched in the same round trip.
 func Inspect(ctx context.Context, s *conn.Session, cn *sql.Conn, next ...string) (i Inspection, err error) {
 	s.Expect(append([]string{factsByName, bootSQL}, next...)...)
 	if i.Facts, err = LookAt(ctx, cn); err != nil {
@@ -29,7 +29,8 @@ func Inspect(ctx context.Context, s *conn.Session, cn *sql.Conn, next ...string)
 	return i, err
 }
 
-// Survey adds what may have to wait for a lock, so call it last. What it cannot read stays unknown.
+// Survey adds databases, non-InnoDB tables, accounts and prepared XA transactions. It may wait for a lock, so call it last. What it
+// cannot read stays unknown.
 func (i *Inspection) Survey(ctx context.Context, s *conn.Session, cn *sql.Conn) {
 	s.Expect(databasesSQL, logStatusSQL, foreignTablesSQL, recoverXASQL, accountsSQL, accountsAtSQL)
 	var found surveyed
@@ -43,7 +44,7 @@ func (i *Inspection) Survey(ctx context.Context, s *conn.Session, cn *sql.Conn) 
 	i.FiltersKnown, i.Facts.BootsOpen, i.Facts.BootsArmed = found.unloggedKnown, i.Boot.open(), i.Boot.armed()
 }
 
-// TryHeartbeat says why the account could not write heartbeats, nil when it could. It writes nothing.
+// TryHeartbeat returns an error if the account could not write to the heartbeat table. It writes nothing.
 func TryHeartbeat(ctx context.Context, login conn.Login) error {
 	return conn.With(ctx, login, "heartbeat", func(ctx context.Context, cn *sql.Conn) error {
 		_, err := cn.ExecContext(ctx, mayBeatSQL, "doctor")

@@ -11,12 +11,12 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// linkTLS is the least TLS that the configuration gives a link.
+// linkTLS returns the weakest TLS settings that the configuration allows on a replication link.
 func (r Replication) linkTLS() topology.LinkTLS {
 	return topology.LinkTLS{On: r.TLS || r.CA != "", CA: r.CA, Verify: r.CA != "" && !r.AnyHost}
 }
 
-// raised is has with all that least has besides. Files that has names stay.
+// raised returns the TLS settings has, strengthened to at least those of least. File paths that are set in has are kept.
 func raised(has, least topology.LinkTLS) topology.LinkTLS {
 	has.On, has.Verify, has.CA = has.On || least.On, has.Verify || least.Verify, cmp.Or(has.CA, least.CA)
 	if has.Cert == "" && least.Cert != "" {
@@ -39,7 +39,7 @@ func tlsChoices(required topology.LinkTLS, verify bool) (choices []topology.Link
 	return choices
 }
 
-// tlsOptions returns the options of CHANGE REPLICATION SOURCE that give a link with has the settings want.
+// tlsOptions returns the CHANGE REPLICATION SOURCE options that change a link's TLS settings from has to want.
 func tlsOptions(has, want topology.LinkTLS) (options string, args []any) {
 	options, args = changeSourceTLS, []any{want.On, want.Verify, want.CA, want.Cert, want.Key}
 	switch { // a person's list of versions stays
@@ -51,8 +51,8 @@ func tlsOptions(has, want topology.LinkTLS) (options string, args []any) {
 	return options, args
 }
 
-// keepReceiving watches a receiver that was just started, and gives its link the next of the fallbacks for as long as TLS fails.
-// Else an expired certificate, a missing file or one wrong line in the configuration would stop every acker.
+// keepReceiving watches a receiver that was just started, and applies the next of the fallbacks each time that its TLS fails. Else an
+// expired certificate, a missing file or one wrong line in the configuration would stop every acker.
 func (s *Server) keepReceiving(ctx context.Context, cn *sql.Conn, fallbacks []topology.LinkTLS) error {
 	for began := time.Now(); len(fallbacks) > 0 && time.Since(began) < s.cfg.Timeout/2; {
 		time.Sleep(2*time.Millisecond + time.Since(began)/8)

@@ -18,7 +18,7 @@ const (
 	readCommitDelaySQL = `SELECT @@GLOBAL.binlog_group_commit_sync_delay, @@GLOBAL.binlog_group_commit_sync_no_delay_count`
 )
 
-// CommitDelay reads the server's present setting.
+// CommitDelay reads the server's current group commit delay.
 func (r LocalRoot) CommitDelay(ctx context.Context, socket string) (d topology.CommitDelay, err error) {
 	err = r.session(ctx, socket, func(ctx context.Context, db *sql.DB) error {
 		return db.QueryRowContext(ctx, readCommitDelaySQL).Scan(&d.Micros, &d.Count)
@@ -26,7 +26,7 @@ func (r LocalRoot) CommitDelay(ctx context.Context, socket string) (d topology.C
 	return d, err
 }
 
-// SetCommitDelay changes it until the server restarts.
+// SetCommitDelay sets the group commit delay until the server restarts.
 func (r LocalRoot) SetCommitDelay(ctx context.Context, socket string, d topology.CommitDelay) error {
 	return r.session(ctx, socket, func(ctx context.Context, db *sql.DB) error {
 		_, err := db.ExecContext(ctx, fmt.Sprintf(commitDelaySQL, d.Micros, d.Count))

@@ -7,7 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// noteDenial keeps the outcome of a login. A server that is busy, offline or silent says nothing about the account.
+// noteDenial stores a denied login's error in *why, and clears *why after a success. A server that is busy, offline or silent says
+// nothing about the account.
 func noteDenial(why *string, err error) {
 	switch {
 	case err == nil:
@@ -17,7 +18,7 @@ func noteDenial(why *string, err error) {
 	}
 }
 
-// tryControl notes why a failover could not work with this session of the control account.
+// tryControl stores in *why the reason why the control account could not run a failover, or "" if it could.
 func tryControl(ctx context.Context, control *conn.Session, why *string) {
 	control.Expect(conn.GrantsSQL, receiverStateSQL)
 	grants, err := control.Grants(ctx)
@@ -29,7 +30,7 @@ func tryControl(ctx context.Context, control *conn.Session, why *string) {
 	}
 }
 
-// tryReplication notes why a replica could not log in at the server of the control session.
+// tryReplication stores in *why the reason why a replica could not log in at the control session's server, or "" if it could.
 func tryReplication(ctx context.Context, control *conn.Session, account Account, why *string) {
 	g := conn.OpenAsReplica(ctx, control.Login, account)
 	defer g.Close()

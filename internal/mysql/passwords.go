@@ -27,7 +27,7 @@ const (
  FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = ''`
 )
 
-// LogsIn reports whether the server accepts the login. An error means that it did not judge the password.
+// LogsIn reports whether the server accepts the login. An error means that the server did not get as far as checking the password.
 func LogsIn(ctx context.Context, login conn.Login) (bool, error) {
 	s := conn.Open(ctx, login, conn.ForReading)
 	defer s.Close()
@@ -37,7 +37,7 @@ func LogsIn(ctx context.Context, login conn.Login) (bool, error) {
 	return s.Err == nil, conn.WrapError("log in as "+login.Account.User, s.Err)
 }
 
-// ChangeOwnPassword has the account of login change its password at a master, in a transaction that replicates. At a read-only server
+// ChangeOwnPassword changes the password of login's own account at a master, in a transaction that replicates. At a read-only server
 // it changes nothing and returns promote.ErrNotYet, because the transaction would be errant.
 func ChangeOwnPassword(ctx context.Context, login conn.Login, password string) error {
 	op, present := "change the password of "+login.Account.User, login.Account.Password
@@ -104,7 +104,7 @@ func (s *Server) replicaLogin(ctx context.Context, addr string) Account {
 	return conn.Login{Addr: addr, Account: s.cfg.Replication.Account, TLS: s.cfg.TLS}.Accepted(ctx)
 }
 
-// linkLogin is replicaLogin for the source of the link. That takes a while, so it also says whether the applier still runs.
+// linkLogin returns replicaLogin for the server's current source. That is slow, so it also reports whether the applier still runs.
 func (s *Server) linkLogin(ctx context.Context, cn *sql.Conn) (account Account, applies bool, err error) {
 	var source string
 	err = cn.QueryRowContext(ctx, sourceAddrSQL).Scan(&source)

@@ -8,10 +8,9 @@ import (
 	"time"
 )
 
-// pingConn is a connection for pings. The driver is always in the middle of one: it has written the ping, which the socket
-// holds back, and reads. So one read tells of the answer and of the connection's end, whichever comes. A server that dies
-// ends its connections at that moment, and is asked again at once. One that is frozen or cut off ends none, and is found by
-// the pings.
+// pingConn is the connection for pings. The driver is always blocked in a Ping: the socket holds the request back until it is wanted, while
+// the driver reads. So one read detects both the answer and a closed connection. A server that dies closes its connections, and is probed
+// again at once. A frozen or unreachable one closes none, and is detected by the pings.
 type pingConn struct {
 	socket *socket
 	answer chan error // to the ping that was sent
@@ -41,7 +40,7 @@ func newPingConn(conn driver.Conn, socket *socket, lost func()) *pingConn {
 	return l
 }
 
-// ping sends the ping that is held back, and waits for the answer.
+// ping sends the buffered ping and waits for the answer.
 func (l *pingConn) ping(ctx context.Context) error {
 	if err := l.socket.send(); err != nil {
 		return driver.ErrBadConn
@@ -57,7 +56,7 @@ func (l *pingConn) ping(ctx context.Context) error {
 	}
 }
 
-// over says that the connection has ended.
+// over reports whether the connection has ended.
 func (l *pingConn) over() bool {
 	select {
 	case <-l.ended:
@@ -67,21 +66,21 @@ func (l *pingConn) over() bool {
 	}
 }
 
-// hangUp ends the connection of a server that does not answer.
+// hangUp drops the connection at once, for a server that does not answer.
 func (l *pingConn) hangUp() { l.socket.end() }
 
-// farewell is how long a server may take to answer the last ping.
+// farewell is how long a server may take to answer the last ping before a clean disconnect.
 const farewell = 200 * time.Millisecond
 
-// close ends the connection as MySQL wants it, else the server counts it as an aborted one.
+// close disconnects cleanly, so that the server does not count an aborted connection.
 func (l *pingConn) close() {
 	_ = l.socket.SetReadDeadline(time.Now().Add(farewell)) // fails for a closed connection, which has ended
 	l.socket.leave()
 	<-l.ended
 }
 
-// socket is a TCP connection that holds back what is written, once it is told to. It remembers the network's own error,
-// which the driver replaces with its "invalid connection".
+// socket is a TCP connection that can buffer writes until they are released. It remembers the network's own error, which the driver
+// replaces with its "invalid connection".
 type socket struct {
 	*net.TCPConn
 	failure error
@@ -113,7 +112,7 @@ func (s *socket) Write(b []byte) (int, error) {
 	return s.TCPConn.Write(b)
 }
 
-// hold has the next ping wait for send. It says whether somebody waited for the one before.
+// hold buffers the next ping until it is released. It reports whether a caller was waiting for the previous one.
 func (s *socket) hold() (asked bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,7 +120,7 @@ func (s *socket) hold() (asked bool) {
 	return asked
 }
 
-// send lets through what is held back, or what will be written next.
+// send sends the buffered ping, or lets the next write through if none is buffered yet.
 func (s *socket) send() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -137,7 +136,7 @@ func (s *socket) flush() error {
 	return err
 }
 
-// leave sends the last ping, and lets through whatever follows it.
+// leave sends the last ping and stops buffering, so that the driver can disconnect cleanly.
 func (s *socket) leave() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -153,6 +152,7 @@ func (s *socket) end() {
 	s.TCPConn.Close()
 }
 
+// closing reports whether this side has begun to close the connection.
 func (s *socket) closing() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

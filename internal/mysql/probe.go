@@ -14,9 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Probe asks one server, with the probe account, whether it lives and how it is.
-// Ping, Look and Beat use separate connections, so that a slow Look or a write that
-// hangs never makes a server look dead. They may be called from several goroutines.
+// Probe checks one server's liveness and status, with the probe account. Ping, Look and Beat use separate connections, so that a slow Look
+// or a write that hangs never makes a server look dead. They may be called from several goroutines.
 type Probe struct {
 	cfg      Config
 	pingConn *pingConn // nil until connected; guarded by turn
@@ -60,9 +59,8 @@ func (p *Probe) Close() error {
 	return nil
 }
 
-// Ping asks for a sign of life within ctx (LookTimeout when it has no deadline). A broken connection is replaced within
-// the same call, so that the answer shows the present state. The error is nil only with Answered, and contains no
-// secret.
+// Ping checks that the server answers within ctx, or within LookTimeout if ctx has no deadline. A broken connection is replaced within
+// the same call, so that the answer shows the present state. The error is nil only with Answered, and contains no secret.
 func (p *Probe) Ping(ctx context.Context) (topology.Contact, error) {
 	if _, bounded := ctx.Deadline(); !bounded {
 		var cancel context.CancelFunc
@@ -85,9 +83,10 @@ func (p *Probe) Ping(ctx context.Context) (topology.Contact, error) {
 	return conn.ContactOf(err), fmt.Errorf("ping: %w", cause.Plain(err))
 }
 
-// Lost tells when the server ended the connection of the pings while none was under way.
+// Lost returns a channel that signals when the server closes the ping connection between two pings.
 func (p *Probe) Lost() <-chan struct{} { return p.lost }
 
+// tellLost signals on the Lost channel without blocking.
 func (p *Probe) tellLost() {
 	select {
 	case p.lost <- struct{}{}:
@@ -95,7 +94,7 @@ func (p *Probe) tellLost() {
 	}
 }
 
-// ask sends one ping, on the standing connection or a new one.
+// ask sends one ping, on the open connection or a new one.
 func (p *Probe) ask(ctx context.Context) error {
 	if p.pingConn == nil || p.pingConn.over() {
 		pingConn, err := p.connect(ctx)

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// linkState is what the primitives must know of a link before they change it. It is zero at a server without one.
+// linkState is the thread states, last receiver error and TLS settings of a replication link. It is zero at a server without one.
 type linkState struct {
 	receiver      topology.ThreadState
 	applies       bool
@@ -21,6 +21,7 @@ type linkState struct {
 	tls           topology.LinkTLS
 }
 
+// receives reports whether the I/O thread is running or connecting.
 func (l linkState) receives() bool {
 	return l.receiver == topology.On || l.receiver == topology.Connecting
 }
@@ -34,16 +35,17 @@ func linkOf(ctx context.Context, cn *sql.Conn) (l linkState, err error) {
 	return l, err
 }
 
-// refusedLogin says that the receiver's last error is one that the configured account may cure.
+// refusedLogin reports whether a receiver's error is a failed login that the configured account may fix.
 func (r Replication) refusedLogin(errorNumber int64) bool {
 	return r.Account.User != "" && slices.Contains(loginErrors, errorNumber)
 }
 
-// loginErrors are what a link meets whose account has changed. One that now has caching_sha2_password needs TLS or the source's key.
+// loginErrors lists the errors that a receiver gets after its account has changed. One that now has caching_sha2_password needs TLS or the
+// source's key.
 var loginErrors = []int64{conn.CodeAccessDenied, conn.CodeAccountLocked, conn.CodePluginNotLoaded, conn.CodeClientNoPlugin,
 	conn.CodeClientPlugin}
 
-// Drift is Link.Drift.
+// Drift describes how a link's login or TLS differs from the configuration, or returns "". errorNumber is the receiver's last error.
 func (r Replication) Drift(tls topology.LinkTLS, errorNumber int64) string {
 	required := tls.Required()
 	switch want := raised(required, r.linkTLS()); {
@@ -61,8 +63,8 @@ func (r Replication) Drift(tls topology.LinkTLS, errorNumber int64) string {
 	return ""
 }
 
-// StartReceiver implements promote.Server. Heartbeat, password and TLS are corrected only while the receiver is stopped and the
-// applier is not: else the relay log would go. The receiver is started also when a correction is refused.
+// StartReceiver starts the I/O thread. It implements promote.Server. Heartbeat, password and TLS are corrected only while the receiver is
+// stopped and the applier is not: else the relay log would go. The receiver is started also when a correction is refused.
 func (s *Server) StartReceiver(ctx context.Context) error {
 	return s.change(ctx, "start receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		link, err := linkOf(ctx, cn)
@@ -85,7 +87,8 @@ func (s *Server) StartReceiver(ctx context.Context) error {
 	})
 }
 
-// correct sends one statement at most, right after the applier was seen to run.
+// correct updates the link's login, TLS and heartbeat period where needed. It sends at most one statement, right after the applier was
+// seen running.
 func (s *Server) correct(ctx context.Context, cn *sql.Conn, link linkState, tls topology.LinkTLS) error {
 	options, args := "", []any(nil)
 	if s.cfg.Replication.refusedLogin(link.errorNumber) {
@@ -106,8 +109,8 @@ func (s *Server) correct(ctx context.Context, cn *sql.Conn, link linkState, tls 
 	return err
 }
 
-// resume starts the threads that ran before a primitive that the server refused. After ErrNotYet the receiver has to stay stopped,
-// and after ErrUnreachable the statement may still run.
+// resume restarts the replication threads that ran before an operation which the server refused with err. After
+// ErrNotYet the receiver has to stay stopped, and after ErrUnreachable the statement may still run.
 func (s *Server) resume(ctx context.Context, before linkState, err error) error {
 	if err == nil || errors.Is(err, promote.ErrNotYet) || errors.Is(err, promote.ErrUnreachable) {
 		return err

@@ -13,7 +13,8 @@ import (
 // DrillUUIDPrefix begins the server_uuid of a drill's server. Twelve random hexadecimal digits follow.
 const DrillUUIDPrefix = "fa110feb-d111-4000-8000-"
 
-// dumpThread is one of factsSQL. A replica introduces itself with user variables, whose names changed in 8.0.26.
+// dumpThread is a Binlog Dump thread as factsSQL returns it. A replica introduces itself with user variables, whose names changed in
+// 8.0.26.
 type dumpThread struct {
 	Session uint64 `json:"id"`
 	Host    string `json:"host"`
@@ -26,7 +27,8 @@ type dumpThread struct {
 	} `json:"set"`
 }
 
-// replicasOf reads the dump threads, and leaves out failoverd's readers and drills. A semi-sync client is never left out.
+// replicasOf parses the Binlog Dump threads into replicas, without failoverd's own log readers and test restores. A semi-sync client is
+// never left out.
 func replicasOf(text []byte) ([]topology.Replica, error) {
 	var threads []*dumpThread
 	if err := nameValues(text, &threads); err != nil {

@@ -16,7 +16,7 @@ const reserveRetry = 10 * time.Millisecond
 
 func connectionsUsedUp(err error) bool { return conn.ErrorNumber(err) == conn.CodeTooManyConnections }
 
-// sessionOf takes a session from the first pool that has or gets one. MySQL reserves one connection beyond max_connections for
+// sessionOf returns a session from the first pool that can provide one. MySQL reserves one connection beyond max_connections for
 // administrators, but every client occupies it while it is being refused. So the login is repeated until ctx ends.
 func sessionOf(ctx context.Context, pools ...func() *sql.DB) (*sql.Conn, error) {
 	var full error

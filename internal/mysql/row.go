@@ -13,16 +13,16 @@ import (
 	"sync"
 )
 
-// querier is a session as the driver has it. Looks go without database/sql, which copies each value and starts a goroutine
-// for each query: a watcher has thousands of looks in a second.
+// querier is a driver-level connection. Status probes bypass database/sql, which copies each value and starts a goroutine for each query: a
+// watcher makes thousands of probes a second.
 type querier = driver.QueryerContext
 
-// direct gives f the driver's session below conn.
+// direct calls f with the driver-level connection under conn.
 func direct(conn *sql.Conn, f func(querier) error) error {
 	return conn.Raw(func(c any) error { return f(c.(querier)) })
 }
 
-// readRow has read take the values of the one row that a query answers with.
+// readRow runs a query that returns one row, and calls read, which must consume every column.
 func readRow(ctx context.Context, conn querier, query string, read func(*row) error) error {
 	rows, err := conn.QueryContext(ctx, query, nil)
 	if err != nil {
@@ -49,7 +49,7 @@ func readRow(ctx context.Context, conn querier, query string, read func(*row) er
 
 var spareRows = sync.Pool{New: func() any { return new(row) }}
 
-// row gives one value after the other. NULL is empty or 0, and the first value that does not fit is readRow's error.
+// row returns the columns of one result row in order. NULL becomes "" or 0. The first conversion error becomes readRow's error.
 type row struct {
 	values []driver.Value
 	taken  int
@@ -63,7 +63,7 @@ func (r *row) next() driver.Value {
 	return r.values[r.taken-1]
 }
 
-// bytes are the driver's own, and valid while the row is read.
+// bytes returns the next column. The slice belongs to the driver, and is valid only while the row is being read.
 func (r *row) bytes() []byte {
 	switch v := r.next().(type) {
 	case nil:
@@ -75,10 +75,11 @@ func (r *row) bytes() []byte {
 	}
 }
 
+// text returns the next column as a string.
 func (r *row) text() string { return string(r.bytes()) }
 
-// number is exact up to 2^53. Which type a number comes in depends on the server's version, and on whether the statement
-// was prepared.
+// number returns the next column as a float, which is exact up to 2^53. Which type a number comes in depends on the server's version, and
+// on whether the statement was prepared.
 func (r *row) number() sql.NullFloat64 {
 	var n float64
 	var err error
@@ -100,6 +101,8 @@ func (r *row) number() sql.NullFloat64 {
 	return sql.NullFloat64{Float64: n, Valid: true}
 }
 
+// integer returns the next column as an integer.
 func (r *row) integer() int64 { return int64(r.number().Float64) }
 
+// flag returns the next column as a boolean.
 func (r *row) flag() bool { return r.integer() != 0 }

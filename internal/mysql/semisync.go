@@ -13,7 +13,7 @@ const (
 	mendReplicaPlugin = "INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so'"
 )
 
-// SetSourceSemiSync implements promote.Server.
+// SetSourceSemiSync makes each commit wait for acks acknowledgements; 0 turns semi-sync off. It implements promote.Server.
 func (s *Server) SetSourceSemiSync(ctx context.Context, acks int) error {
 	statement, on := sourceSemiSyncOffSQL, acks > 0
 	if on {
@@ -22,7 +22,7 @@ func (s *Server) SetSourceSemiSync(ctx context.Context, acks int) error {
 	return s.switchSemiSync(ctx, "set semi-sync source", statement, on, mendSourcePlugin)
 }
 
-// SetReplicaSemiSync implements promote.Server.
+// SetReplicaSemiSync turns replica semi-sync on or off, from the receiver's next connect. It implements promote.Server.
 func (s *Server) SetReplicaSemiSync(ctx context.Context, on bool) error {
 	statement := replicaSemiSyncOffSQL
 	if on {
@@ -31,7 +31,8 @@ func (s *Server) SetReplicaSemiSync(ctx context.Context, on bool) error {
 	return s.switchSemiSync(ctx, "set semi-sync replica", statement, on, mendReplicaPlugin)
 }
 
-// switchSemiSync runs the statement that switches one side on or off. install is the statement that brings its plugin.
+// switchSemiSync runs statement, which turns source or replica semi-sync on or off. If the plugin is missing, the error suggests the
+// statement install.
 func (s *Server) switchSemiSync(ctx context.Context, op, statement string, on bool, install string) error {
 	err := s.change(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error { return execSemiSync(ctx, cn, statement) })
 	switch {

@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Server says the primitives of promotion to one MySQL server with the control
-// account. It implements promote.Server and may be used by several goroutines.
+// Server runs the operations of a failover on one MySQL server, with the control account. It implements promote.Server and may be used
+// by several goroutines.
 type Server struct {
 	cfg      Config
 	sessions *sessions
@@ -48,7 +48,7 @@ func Open(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// Close ends the server's sessions. A clone goes on.
+// Close closes the server's sessions. A running clone continues.
 func (s *Server) Close() error {
 	s.close.Do(func() { close(s.closing) })
 	s.clones.Wait()
@@ -57,7 +57,7 @@ func (s *Server) Close() error {
 	return s.sessions.db.Close()
 }
 
-// Look implements promote.Server.
+// Look reads the server's current status. It implements promote.Server.
 func (s *Server) Look(ctx context.Context) (facts topology.Facts, err error) {
 	s.standByStill()
 	err = s.read(ctx, "look", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
@@ -67,7 +67,7 @@ func (s *Server) Look(ctx context.Context) (facts topology.Facts, err error) {
 	return facts, err
 }
 
-// Position implements promote.Server.
+// Position returns server_uuid and gtid_executed. It implements promote.Server.
 func (s *Server) Position(ctx context.Context) (uuid string, executed topology.GTIDSet, err error) {
 	err = s.read(ctx, "position", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var text string
@@ -80,9 +80,8 @@ func (s *Server) Position(ctx context.Context) (uuid string, executed topology.G
 	return uuid, executed, err
 }
 
-// StopReceiver implements promote.Server. While the IO thread is connecting to a
-// source that does not answer, it notices only when that try ends; the stop stays
-// ordered meanwhile. ErrNotYet is returned when that takes longer than the bound.
+// StopReceiver stops the I/O thread. It implements promote.Server. A thread that is connecting to a silent source stops only when that
+// attempt ends. If that exceeds the timeout, the error is ErrNotYet and the stop stays pending.
 func (s *Server) StopReceiver(ctx context.Context) error {
 	err := s.change(ctx, "stop receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		return exec(ctx, cn, StopReceiverSQL)
@@ -103,7 +102,7 @@ func (s *Server) StopReceiver(ctx context.Context) error {
 	return fmt.Errorf("stop receiver: the IO thread is still %s: %w", state, promote.ErrNotYet)
 }
 
-// StartApplier implements promote.Server.
+// StartApplier starts the SQL thread. It implements promote.Server.
 func (s *Server) StartApplier(ctx context.Context) error {
 	const op = "start applier"
 	switch setup, err := s.applierSetup(ctx, op); {
@@ -115,7 +114,7 @@ func (s *Server) StartApplier(ctx context.Context) error {
 	return s.exec(ctx, op, StartApplierSQL)
 }
 
-// ForgetSource implements promote.Server.
+// ForgetSource applies the rest of the relay log, and then removes the replication link. It implements promote.Server.
 func (s *Server) ForgetSource(ctx context.Context) error {
 	return s.replaceLink(ctx, "forget source", func(ctx context.Context, cn *sql.Conn, _ linkState) error {
 		return exec(ctx, cn, resetReplicaSQL)
@@ -144,7 +143,7 @@ func (s *Server) replaceLink(ctx context.Context, op string, f func(context.Cont
 	}))
 }
 
-// DropRelayLog implements promote.Server.
+// DropRelayLog stops replication, and removes the link and the relay log without applying it. It implements promote.Server.
 func (s *Server) DropRelayLog(ctx context.Context) error {
 	return s.change(ctx, "drop relay log", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		if err := stopApplier(ctx, cn, stopReplicaSQL); err != nil {
@@ -170,9 +169,8 @@ func (s *Server) haltApplier(ctx context.Context, op string) error {
 	})
 }
 
-// stopDrained stops both threads once the relay log has nothing left to execute.
-// An applier that was stopped for it executes what is left, up to the last whole
-// transaction.
+// stopDrained stops both replication threads once the relay log is fully applied. If applierStopped is set, it first starts
+// the applier to run up to the last complete transaction.
 func stopDrained(ctx context.Context, cn *sql.Conn, applierStopped bool) error {
 	if err := exec(ctx, cn, StopReceiverSQL); err != nil {
 		return err
@@ -201,9 +199,8 @@ func stopDrained(ctx context.Context, cn *sql.Conn, applierStopped bool) error {
 	return stopApplier(ctx, cn, stopReplicaSQL)
 }
 
-// SetSuperReadOnly implements promote.Server. Closing waits at most a second for
-// statements and commits in flight, then fails with the server's lock wait timeout
-// (1205) and names them.
+// SetSuperReadOnly makes the server read-only or writable. It implements promote.Server. Making it read-only waits at most a second for
+// running statements and commits, then fails with a lock wait timeout (1205) and names them.
 func (s *Server) SetSuperReadOnly(ctx context.Context, on bool) error {
 	if on {
 		s.open.Store(false)
@@ -235,7 +232,7 @@ func (s *Server) SetSuperReadOnly(ctx context.Context, on bool) error {
 	return err
 }
 
-// SetOffline implements promote.Server.
+// SetOffline sets offline_mode. It implements promote.Server.
 func (s *Server) SetOffline(ctx context.Context, on bool) error {
 	if on {
 		return s.exec(ctx, "set offline", offlineSQL)
@@ -243,18 +240,17 @@ func (s *Server) SetOffline(ctx context.Context, on bool) error {
 	return s.exec(ctx, "set online", onlineSQL)
 }
 
-// Nudge commits a transaction without content. A replica that begins to acknowledge is never asked about commits that it
-// had received before (with auto-position nothing is sent twice), so those would wait until the next write. The
-// acknowledgement of the nudge releases them. Nudge waits for that acknowledgement. The transaction continues to wait at
-// the server when ErrUnreachable is returned.
+// Nudge commits a transaction that changes no data, to release commits that wait for semi-sync. A replica that begins to acknowledge
+// is never asked about commits that it had received before (with auto-position nothing is sent twice), so those would wait until the
+// next write. The acknowledgement of the nudge releases them. Nudge waits for that acknowledgement. The transaction continues to wait
+// at the server when ErrUnreachable is returned.
 func (s *Server) Nudge(ctx context.Context) error { return s.exec(ctx, "nudge", nudgeSQL) }
 
 const mendClonePlugin = "INSTALL PLUGIN clone SONAME 'mysql_clone.so'"
 
-// KillOlderSessions implements promote.Server. It returns when the sessions are
-// gone, and ErrNotYet when one is still ending after the bound. A session that
-// copies another server's data is spared: what it was to do it has done, and
-// without it the server would be empty.
+// KillOlderSessions kills the control account's sessions that are not this Server's, such as a former leader's. It implements
+// promote.Server. It returns when they are gone, or ErrNotYet after the timeout. It spares a session that runs CLONE, because killing
+// that would leave the server empty.
 func (s *Server) KillOlderSessions(ctx context.Context) error {
 	return s.change(ctx, "kill older sessions", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		for poll := time.Millisecond; ; poll = min(2*poll, 100*time.Millisecond) {
@@ -286,14 +282,14 @@ func (s *Server) KillOlderSessions(ctx context.Context) error {
 	})
 }
 
-// KillSession implements promote.Server.
+// KillSession kills a session, if it still exists. It implements promote.Server.
 func (s *Server) KillSession(ctx context.Context, id uint64) error {
 	return s.change(ctx, "kill session", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		return killIfThere(ctx, cn, killSQL, id)
 	})
 }
 
-// otherSessions are the ids of the account's sessions that are not of this pool.
+// otherSessions returns the IDs of the control account's sessions that do not belong to this pool.
 func (s *Server) otherSessions(ctx context.Context, cn *sql.Conn) ([]uint64, error) {
 	var others []uint64
 	var id uint64
@@ -305,7 +301,7 @@ func (s *Server) otherSessions(ctx context.Context, cn *sql.Conn) ([]uint64, err
 	return others, err
 }
 
-// exec sends one changing statement.
+// exec runs one statement that changes the server, within the default timeout.
 func (s *Server) exec(ctx context.Context, op, statement string) error {
 	return s.change(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		return exec(ctx, cn, statement)
@@ -322,8 +318,8 @@ func killIfThere(ctx context.Context, cn *sql.Conn, kill string, id uint64) erro
 
 func (s *Server) pool() *sql.DB { return s.sessions.db }
 
-// read runs f on a session under a deadline. When the connections are used up, it borrows a standing one. A change never does:
-// a commit that waits would keep it.
+// read runs f on a session, under a timeout. If max_connections is reached, it borrows a spare session. A write never does that,
+// because a waiting commit would keep the session.
 func (s *Server) read(ctx context.Context, op string, atMost time.Duration, f func(context.Context, *sql.Conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, atMost)
 	defer cancel()
@@ -335,10 +331,8 @@ func (s *Server) read(ctx context.Context, op string, atMost time.Duration, f fu
 	return conn.WrapError(op, f(ctx, cn))
 }
 
-// change is read for statements that change the server. When time runs out the
-// session is killed, since the server would otherwise go on with the statement
-// after its caller has given up. A broken session is never tried again: another
-// leader may have killed it.
+// change runs f, which changes the server, on a session under a timeout. At the timeout it kills the session, or the server would
+// continue after the caller has given up. It never retries on a broken session: another leader may have killed it.
 func (s *Server) change(ctx context.Context, op string, atMost time.Duration, f func(context.Context, *sql.Conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, atMost)
 	defer cancel()
@@ -349,7 +343,7 @@ func (s *Server) change(ctx context.Context, op string, atMost time.Duration, f 
 	return s.changeOn(ctx, cn, op, f)
 }
 
-// changeOn is change on a given session, which it returns to its pool. ctx has the deadline.
+// changeOn runs f on cn, returns cn to its pool, and kills the session if ctx has expired.
 func (s *Server) changeOn(ctx context.Context, cn *sql.Conn, op string, f func(context.Context, *sql.Conn) error) error {
 	id := idOf(cn)
 	err := f(ctx, cn)
@@ -364,8 +358,8 @@ func (s *Server) changeOn(ctx context.Context, cn *sql.Conn, op string, f func(c
 	return conn.WrapError(op, err, s.cfg.secrets()...)
 }
 
-// kill ends a session of ours whose statement was given up. It is a best effort:
-// the statement's outcome is reported as unknown in any case.
+// kill kills a session of this pool whose statement has timed out. It is a best effort: the statement's outcome is reported as
+// unknown in any case.
 func (s *Server) kill(ctx context.Context, id uint64) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout/4)
 	defer cancel()

@@ -10,9 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// sessions is a small pool of connections to one server that knows the server's
-// id of each, so that a statement can be killed from another connection and one's
-// own sessions can be told from a stranger's.
+// sessions is a small connection pool for one server. It knows each connection's ID, so that it can kill a statement from another
+// connection and tell its own sessions from others.
 type sessions struct {
 	db        *sql.DB
 	connector driver.Connector
@@ -81,16 +80,17 @@ func (p *sessions) owns(id uint64) bool {
 	return p.own[id]
 }
 
+// session is a driver connection that knows its ID at the server and keeps the status query prepared.
 type session struct {
 	conn.Wire
 	id     uint64
 	forget func()
-	// usual is the statement of the looks, once the server has read it: else that would be half of its work on each.
+	// usual is the prepared status query. Parsing it each time would be half of the server's work for a probe.
 	usual     driver.Stmt
 	usualText string
 }
 
-// QueryContext implements driver.QueryerContext.
+// QueryContext runs the status query as a prepared statement, and any other as text. It implements driver.QueryerContext.
 func (s *session) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	if !isUsual(query) {
 		return s.Wire.QueryContext(ctx, query, args)
@@ -129,7 +129,8 @@ func (s *session) Close() error {
 	return s.Wire.Close()
 }
 
-// goHome does without where the account may not: its looks then fail with a better error.
+// goHome makes performance_schema the default database; homeSQL says why. It ignores a refusal, because the status query
+// then fails with a better error.
 func goHome(ctx context.Context, cn conn.Wire) error {
 	if _, err := cn.ExecContext(ctx, homeSQL, nil); err != nil && conn.ErrorNumber(err) == 0 {
 		return err
@@ -145,7 +146,7 @@ func sessionID(ctx context.Context, cn conn.Wire) (id uint64, err error) {
 	return id, err
 }
 
-// idOf is the server's id of a connection taken from the pool.
+// idOf returns the server's ID of a connection from the pool.
 func idOf(cn *sql.Conn) (id uint64) {
 	// Raw fails only for a connection that is closed already: then there is no id.
 	_ = cn.Raw(func(c any) error {

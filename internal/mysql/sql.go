@@ -91,7 +91,7 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
 	// ownedSQL lists the GTIDs of commits that are under way, each followed by # and its session. 5.7.
 	ownedSQL = `SELECT @@GLOBAL.gtid_owned`
 
-	// commitDelaySQL sets the delay first, and factsSQL reads it last: no look takes the count of a throttle for a person's.
+	// commitDelaySQL sets the delay first, and factsSQL reads it last: no probe takes the count of a throttle for a person's.
 	// 5.7. Privilege: SYSTEM_VARIABLES_ADMIN.
 	commitDelaySQL = `SET GLOBAL binlog_group_commit_sync_delay = %d, GLOBAL binlog_group_commit_sync_no_delay_count = %d`
 

@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// standByTimeout is for a login.
+// standByTimeout limits the login of a spare session or a survey.
 const standByTimeout = 5 * time.Second
 
-// standByAfter leaves the first moments of a new master to its clients.
+// standByAfter delays the spare sessions at a new master, so that its clients connect first.
 const standByAfter = 500 * time.Millisecond
 
-// standByEvery is how often the standing sessions are tried.
+// standByEvery is how often the spare sessions are pinged.
 const standByEvery = time.Minute
 
-// standing are two sessions that are kept for FreeLogins: when a statement keeps everybody from logging in, only what
-// was there before helps, and the sessions of the looks may be in use or have ended with a look that took too long.
+// standing holds two idle sessions for FreeLogins. When a statement blocks all logins, only an existing session helps, and those
+// of the status probes may be busy or have timed out.
 type standing struct {
 	of    *sessions
 	once  sync.Once
@@ -27,6 +27,7 @@ type standing struct {
 	tried atomic.Int64 // Unix nanoseconds
 }
 
+// db returns the pool of the spare sessions, and creates it on first use.
 func (s *standing) db() *sql.DB {
 	s.once.Do(func() {
 		s.pool = sql.OpenDB(s.of)
@@ -49,8 +50,8 @@ func (s *standing) ready(ctx context.Context) {
 
 func (s *standing) end() { s.db().Close() }
 
-// borrowed is the pool of the standing sessions while one of them is free, and else the usual pool. A new login belongs to the usual
-// pool: it may get the server's one reserved connection, which changes need.
+// borrowed returns the pool of spare sessions if one is idle, and otherwise the main pool. A new login belongs in the main pool: it
+// may get the server's one reserved connection, which writes need.
 func (s *Server) borrowed() *sql.DB {
 	if standing := s.standing.db(); standing.Stats().Idle > 0 {
 		return standing
@@ -58,8 +59,7 @@ func (s *Server) borrowed() *sql.DB {
 	return s.pool()
 }
 
-// standBy keeps the standing sessions ready at a server that takes writes. It is called
-// whenever a session ends, and does not keep its caller.
+// standBy opens the spare sessions in the background if the server is writable. It is called whenever a session ends.
 func (s *Server) standBy() {
 	select {
 	case <-s.closing:
@@ -77,7 +77,7 @@ func (s *Server) standBy() {
 	}()
 }
 
-// standByStill tries the standing sessions now and then: a firewall may have forgotten them.
+// standByStill pings the spare sessions from time to time, because a firewall may have dropped them.
 func (s *Server) standByStill() {
 	if time.Since(time.Unix(0, s.standing.tried.Load())) > standByEvery {
 		s.standBy()

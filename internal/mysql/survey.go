@@ -19,15 +19,15 @@ const (
 	surveyRetry = time.Second
 	// surveyRarely is the longest time between two readings of what is expensive or seldom matters.
 	surveyRarely = 5 * time.Minute
-	// surveyTimeout is how long looks wait for the first survey of a server that started.
+	// surveyTimeout is how long status probes wait for the first survey of a server that started.
 	surveyTimeout = 300 * time.Millisecond
 )
 
-// survey reads what a look cannot: logins cost a handshake, table names a walk through the dictionary. Persisted variables wait while
-// a client changes accounts, and the filters of the binary log while the disk is full, where no KILL helps. So surveys run on sessions
-// of their own, one at a time, and every look has what the latest one found.
+// survey runs surveys: background checks of one server that are too slow for a status probe. Logins cost a handshake, and table names a
+// dictionary scan. Persisted variables block while a client changes accounts, and binary log filters while the disk is full, where KILL
+// does not help. So surveys run one at a time on their own sessions, and each status probe gets the latest results.
 type survey struct {
-	cfg     *Config // nil for a caller that looks once
+	cfg     *Config // nil for a caller that probes once
 	running sync.WaitGroup
 
 	mu      sync.Mutex
@@ -40,7 +40,7 @@ type survey struct {
 	uptime  time.Duration
 }
 
-// prepare has the first survey begin, so that no look waits for it later.
+// prepare starts the first survey early, so that no status probe has to wait for it.
 func (s *survey) prepare() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,7 +50,7 @@ func (s *survey) prepare() {
 	}
 }
 
-// complete adds the latest findings to the facts of a look that was sent at the given time, and begins a survey when one is due.
+// complete adds the latest survey results to f, the result of a status probe sent at the given time. It starts a survey if one is due.
 func (s *survey) complete(ctx context.Context, f *topology.Facts, sent time.Time, every time.Duration) {
 	if s.cfg == nil {
 		return
@@ -80,12 +80,13 @@ func (s *survey) complete(ctx context.Context, f *topology.Facts, sent time.Time
 	s.found.addTo(f)
 }
 
-// restarted says that a server may have started between two looks that are so far apart. It counts its uptime in whole seconds.
+// restarted reports whether a server may have restarted between two probes, given both uptimes and the time between them. MySQL
+// counts uptime in whole seconds.
 func restarted(before, now, apart time.Duration) bool {
 	return now-time.Second < apart || now+2*time.Second < before
 }
 
-// begin surveys without its caller, who holds mu.
+// begin starts a survey in the background. The caller holds mu.
 func (s *survey) begin(every time.Duration) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ready := make(chan struct{})
@@ -108,7 +109,7 @@ func (s *survey) begin(every time.Duration) {
 	})
 }
 
-// next is when the next survey is due.
+// next returns when the next survey is due.
 func (s *survey) next(found surveyed, every time.Duration) time.Time {
 	switch {
 	case !found.complete && found.refused == "":
@@ -119,6 +120,7 @@ func (s *survey) next(found surveyed, every time.Duration) time.Time {
 	return time.Now().Add(every)
 }
 
+// abandon cancels the running survey, if any. The caller holds mu.
 func (s *survey) abandon() {
 	if s.cancel != nil {
 		s.cancel()
@@ -126,7 +128,7 @@ func (s *survey) abandon() {
 	}
 }
 
-// end gives up what is under way and returns when it has ended.
+// end cancels the running survey and waits for it to return.
 func (s *survey) end() {
 	s.mu.Lock()
 	s.abandon()
@@ -134,7 +136,7 @@ func (s *survey) end() {
 	s.running.Wait()
 }
 
-// slots hands out moments that are surveySpacing apart, first come, first served.
+// slots hands out start times that are surveySpacing apart, first come, first served.
 type slots struct {
 	mu   sync.Mutex
 	last time.Time
@@ -142,6 +144,7 @@ type slots struct {
 
 var surveySlots slots
 
+// take returns the next free start time that is not before earliest.
 func (s *slots) take(earliest time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -151,7 +154,7 @@ func (s *slots) take(earliest time.Time) time.Time {
 	return s.last
 }
 
-// ForeignTables implements promote.Server.
+// ForeignTables lists up to five non-InnoDB tables whose rows CLONE would not copy. It implements promote.Server.
 func (s *Server) ForeignTables(ctx context.Context) (tables []string, err error) {
 	err = s.read(ctx, "look for tables", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		tables, err = conn.Column[string](ctx, cn, foreignTablesSQL)

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// surveyed is what the surveys of one server found.
+// surveyed holds the findings of the surveys of one server: slow checks that run in the background.
 type surveyed struct {
 	complete              bool     // unlogged and databases were asked for since the server started
 	unlogged              []string // binlog_do_db and binlog_ignore_db
@@ -18,11 +18,12 @@ type surveyed struct {
 	foreignTables         []string
 	logins                *topology.Logins
 	bootsOpen, bootsArmed bool
-	refused               string // why the account of the looks was not let in
+	refused               string // why the login of the status probes was denied
 	denied                topology.Denials
 	tablesDue, probeDue   time.Time
 }
 
+// addTo copies the survey's findings into f.
 func (s *surveyed) addTo(f *topology.Facts) {
 	f.Unsurveyed, f.Databases, f.ForeignTables = !s.complete, s.databases, s.foreignTables
 	f.Refuses, f.Denied = s.refused, s.denied
@@ -33,7 +34,7 @@ func (s *surveyed) addTo(f *topology.Facts) {
 	}
 }
 
-// refresh is one survey. What it cannot read stays as it was. It calls publish before the part that may take long.
+// refresh runs one survey and updates s. A value that it cannot read stays as it was. It calls publish before the part that may be slow.
 func (s *surveyed) refresh(ctx context.Context, cfg Config, publish func()) {
 	cfg.Timeout = standByTimeout
 	var by *conn.Session // the control account where possible, for the probe account sees no tables
@@ -79,7 +80,7 @@ func (s *surveyed) refresh(ctx context.Context, cfg Config, publish func()) {
 	})
 }
 
-// readContents reads the databases, and once for each start the filters of the binary log.
+// readContents reads the database names and, once after each server start, the binary log filters.
 func (s *surveyed) readContents(ctx context.Context, cn *sql.Conn) error {
 	databases, err := conn.Column[string](ctx, cn, databasesSQL)
 	if err != nil {
@@ -96,7 +97,8 @@ func (s *surveyed) readContents(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// readTables rests a thousand times as long as it took, so that a server with very many tables is seldom asked.
+// readTables lists the tables that CLONE would leave empty. It then backs off for a thousand times as long as the query took, so
+// that a server with very many tables is seldom asked.
 func (s *surveyed) readTables(ctx context.Context, cn *sql.Conn) error {
 	began := time.Now()
 	tables, err := conn.Column[string](ctx, cn, foreignTablesSQL)

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// Unblock implements promote.Server. It ends the sessions that hold what the applier waits for, also those of a backup,
-// which can be repeated. It removes a replication delay.
+// Unblock kills the sessions that hold locks which the applier waits for, and removes a replication delay. It does not spare a backup,
+// which can be repeated. It implements promote.Server, and returns a description of what it did.
 func (s *Server) Unblock(ctx context.Context) (string, error) {
 	blockers, err := s.endBlockers(ctx)
 	delay, liftErr := s.liftDelay(ctx)
@@ -23,6 +23,7 @@ func (s *Server) Unblock(ctx context.Context) (string, error) {
 	return strings.Join(blockers, ", "), errors.Join(err, liftErr)
 }
 
+// endBlockers kills the sessions that hold locks which the applier waits for, and describes each.
 func (s *Server) endBlockers(ctx context.Context) (ended []string, err error) {
 	err = s.change(ctx, "end what blocks the applier", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		var ids []uint64

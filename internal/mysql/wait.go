@@ -11,11 +11,11 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// waitSlice is how long one query waits before the applier is looked at again.
+// waitSlice is how long one WAIT_FOR_EXECUTED_GTID_SET runs before the applier is checked for an error.
 const waitSlice = 500 * time.Millisecond
 
-// WaitExecuted implements promote.Server. An applier that stopped with an error
-// ends the wait at once with that error.
+// WaitExecuted waits up to atMost until the server has executed set. It implements promote.Server. An applier that stopped with an
+// error ends the wait at once with that error.
 func (s *Server) WaitExecuted(ctx context.Context, set topology.GTIDSet, atMost time.Duration) error {
 	const op = "wait executed"
 	if set.Empty() {
@@ -43,7 +43,7 @@ func (s *Server) WaitExecuted(ctx context.Context, set topology.GTIDSet, atMost 
 	}
 }
 
-// executed waits up to slice; without time left it asks once.
+// executed waits up to slice for the GTID set, and reports whether it is executed. With no time left it checks once.
 func executed(ctx context.Context, conn *sql.Conn, set string, slice time.Duration) (bool, error) {
 	var answer int
 	if slice < time.Millisecond {

@@ -33,7 +33,7 @@ func preparedXA(ctx context.Context, cn *sql.Conn) ([]string, error) {
 	return xids, rows.Err()
 }
 
-// mayNotListXA says that the account lacks XA_RECOVER_ADMIN, for which XA RECOVER has a general error.
+// mayNotListXA reports whether err means that the account lacks XA_RECOVER_ADMIN. XA RECOVER returns a generic error for that.
 func mayNotListXA(err error) bool {
 	return conn.ErrorNumber(err) == conn.CodeXAFailed || conn.Denied(err)
 }

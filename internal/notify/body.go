@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Notice is one message as receivers get it. This is the body of the format json.
+// Notice is one notification, as receivers get it. It is also the request body of the format json.
 type Notice struct {
 	// Key is the same in the trigger and in the resolve of an incident, and in no others.
 	Key string `json:"key"`
@@ -55,7 +55,7 @@ const (
 	formatAlertmanager = "alertmanager"
 )
 
-// noticeOf is the nth message of an incident, from 0.
+// noticeOf builds the notification for an incident: the trigger if n is 0, and else the resolve.
 func noticeOf(i journal.Incident, n int, link string) Notice {
 	kind := incident.Kind(i.Kind)
 	out := Notice{Key: i.Key(), Action: trigger, Kind: i.Kind, Severity: i.Severity, Planned: kind.Planned(), Product: i.Product,
@@ -76,7 +76,7 @@ func (n Notice) lines() []string {
 	return journal.Message{Happened: n.Happened, Does: n.Does, Do: n.Do, Writes: n.Writes, Lost: n.Lost}.Lines()
 }
 
-// bodies make the body of each format.
+// bodies maps each receiver format to the function that builds its request body.
 var bodies = map[string]func(Notice, Target) any{
 	formatJSON:         func(n Notice, _ Target) any { return n },
 	formatSlack:        slack,
@@ -101,7 +101,7 @@ func (t Target) body(n Notice, more ...Notice) []byte {
 	return body
 }
 
-// slack is for incoming webhooks. Slack reads &, < and > as control characters.
+// slack builds the body for a Slack incoming webhook. It escapes &, < and >, which Slack reads as control characters.
 func slack(n Notice, _ Target) any {
 	text := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace
 	sign := ":rotating_light:"
@@ -127,7 +127,7 @@ func slack(n Notice, _ Target) any {
 // summaryMost is the longest summary that PagerDuty takes, in characters.
 const summaryMost = 1024
 
-// pagerDuty is for the Events API v2.
+// pagerDuty builds an event for PagerDuty's Events API v2.
 func pagerDuty(n Notice, t Target) any {
 	summary := []rune(n.Subject)
 	source := cmp.Or(n.Product, "failoverd")
@@ -154,7 +154,7 @@ func pagerDuty(n Notice, t Target) any {
 // the watchers lose their leader.
 const alertLasts = 7 * 24 * time.Hour
 
-// alertmanager is an alert of its API v2. The labels identify it.
+// alertmanager builds an alert for Alertmanager's API v2. The labels identify it.
 func alertmanager(n Notice, _ Target) any {
 	labels := map[string]string{"alertname": "Failoverd" + strings.ToUpper(n.Kind[:1]) + n.Kind[1:], "severity": n.Severity,
 		"planned": strconv.FormatBool(n.Planned), "incident": n.Key}

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// deliver sends one target all that it is to hear of.
+// deliver sends one target its pending notifications, with retries, until ctx ends.
 func (n *Notifier) deliver(ctx context.Context, t Target) {
 	q, p := &queue{name: t.Name}, newPager(t)
 	for ctx.Err() == nil {
@@ -37,7 +37,7 @@ func (n *Notifier) deliver(ctx context.Context, t Target) {
 	}
 }
 
-// send sends one message, and notes in the journal that the target has it, or never will.
+// send sends one notification, and records in the journal that it was delivered or given up.
 func (n *Notifier) send(ctx context.Context, p *pager, q *queue, i journal.Incident, nth int) {
 	now := time.Now()
 	notice := p.notice(i, nth, n.link(i.Product), now)
@@ -85,8 +85,8 @@ func (n *Notifier) send(ctx context.Context, p *pager, q *queue, i journal.Incid
 	q.forget(i.ID, nth)
 }
 
-// isTooOld says whether the nth message of an incident would confuse more than help. That of an open incident never would, and an alert
-// needs its resolve for as long as it may fire.
+// isTooOld reports whether an incident's trigger (nth is 0) or resolve is too old to be worth sending. That of an open incident never is,
+// and an alert needs its resolve for as long as it may fire.
 func (t Target) isTooOld(i journal.Incident, nth int, now time.Time) bool {
 	switch {
 	case i.Ended == nil:

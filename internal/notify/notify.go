@@ -23,7 +23,7 @@ import (
 	"github.com/failoverd/failoverd/internal/notify/incident"
 )
 
-// Journal is what the watchers have agreed on, as the watcher that leads has it.
+// Journal is the notifier's access to the replicated journal on the leading watcher.
 type Journal interface {
 	State() *journal.State
 	// Changed returns a channel that is closed when the journal changes next.
@@ -31,7 +31,7 @@ type Journal interface {
 	Propose(ctx context.Context, c journal.Command) (plan uint64, err error)
 }
 
-// Config says how a Notifier is made.
+// Config holds the receivers and the dependencies of a Notifier.
 type Config struct {
 	Targets []Target
 	Journal Journal
@@ -42,7 +42,7 @@ type Config struct {
 	Logger hclog.Logger
 }
 
-// Notifier sends messages.
+// Notifier detects incidents, and sends notifications about them to the configured receivers.
 type Notifier struct {
 	Config
 	client *http.Client
@@ -69,7 +69,7 @@ const (
 	pace = 50 * time.Millisecond
 )
 
-// Run finds and sends news until ctx ends. Nothing waits for it.
+// Run detects incidents and delivers their notifications until ctx ends. No other work waits for it.
 func (n *Notifier) Run(ctx context.Context) {
 	if len(n.Targets) == 0 {
 		return
@@ -111,7 +111,7 @@ func (n *Notifier) Run(ctx context.Context) {
 	}
 }
 
-// orphans are old messages to targets that are not configured any more.
+// orphans returns journal updates that give up old notifications for targets that are no longer configured.
 func (n *Notifier) orphans(incidents []journal.Incident, now time.Time) (out []journal.News) {
 	for _, i := range incidents {
 		for _, t := range i.Targets {
@@ -123,7 +123,7 @@ func (n *Notifier) orphans(incidents []journal.Incident, now time.Time) (out []j
 	return out
 }
 
-// wanting are the targets that want to hear of a kind of news.
+// wanting returns the names of the targets that subscribe to this kind of incident for the product.
 func (n *Notifier) wanting(kind incident.Kind, product string) (names []string) {
 	for _, t := range n.Targets {
 		if t.wants(string(kind), product) {
@@ -133,7 +133,7 @@ func (n *Notifier) wanting(kind incident.Kind, product string) (names []string) 
 	return names
 }
 
-// warnOfUnknownProducts logs the products that a target wants to hear of and that do not exist. They may be misspelt.
+// warnOfUnknownProducts logs each product that a target subscribes to but that does not exist. It may be misspelt.
 func (n *Notifier) warnOfUnknownProducts(seen incident.Seen) {
 	for _, t := range n.Targets {
 		for _, product := range t.Products {
@@ -144,7 +144,7 @@ func (n *Notifier) warnOfUnknownProducts(seen incident.Seen) {
 	}
 }
 
-// look keeps what this watcher sees up to date. It may take its time.
+// look keeps seen up to date with the leader's status until ctx ends. It runs apart, because a poll may be slow.
 func (n *Notifier) look(ctx context.Context, seen *atomic.Pointer[incident.Seen], wanted <-chan struct{}, looked chan<- struct{}) {
 	var once sync.Once
 	for ctx.Err() == nil {
@@ -186,7 +186,7 @@ func (n *Notifier) link(product string) string {
 	return strings.TrimSuffix(n.Panel, "/") + "/products/" + url.PathEscape(product)
 }
 
-// Names implements server.Notifier.
+// Names returns the names of the configured targets.
 func (n *Notifier) Names() (names []string) {
 	for _, t := range n.Targets {
 		names = append(names, t.Name)
@@ -194,14 +194,14 @@ func (n *Notifier) Names() (names []string) {
 	return names
 }
 
-// Counts implements server.Notifier.
+// Counts calls count for each target, with its deliveries and failed attempts since this process started.
 func (n *Notifier) Counts(count func(target string, delivered, failed uint64)) {
 	for _, t := range n.Targets {
 		count(t.Name, n.counts[t.Name].delivered.Load(), n.counts[t.Name].failed.Load())
 	}
 }
 
-// Test implements server.Notifier.
+// Test sends a test notification to the named targets in parallel, and returns each one's response.
 func (n *Notifier) Test(ctx context.Context, names []string) []api.Delivery {
 	now := time.Now()
 	notice := Notice{Key: fmt.Sprintf("failoverd-test-%d", now.Unix()), Action: trigger, Kind: "test", Severity: "info", Planned: true,
@@ -227,7 +227,7 @@ func (n *Notifier) Test(ctx context.Context, names []string) []api.Delivery {
 	return out
 }
 
-// seenIn is what the leader's status says of chains and watchers. at is when it was asked.
+// seenIn extracts what incident detection needs from the leader's status. at is when the status was requested.
 func seenIn(s api.Status, at time.Time) incident.Seen {
 	out := incident.Seen{At: at, Leader: s.Watcher, Chains: map[string]incident.Chain{}, Silent: map[string]time.Duration{}}
 	for _, p := range s.Products {
@@ -260,5 +260,5 @@ func seenIn(s api.Status, at time.Time) incident.Seen {
 	return out
 }
 
-// never is the silence of a watcher that the leader has never heard.
+// never is the silence that is assumed for a watcher from which the leader has never heard.
 const never = 24 * time.Hour

@@ -9,11 +9,11 @@ import (
 	"github.com/failoverd/failoverd/internal/notify/incident"
 )
 
-// pager decides when a receiver that keeps alerts hears of an incident. Such a receiver tells people only of alerts that are still
-// firing, and a failover is over within a second. So the resolve is held back until the alert has had time to reach somebody.
-// Alertmanager also forgets its alerts when it restarts, so it gets the firing ones again and again.
+// pager decides when PagerDuty or Alertmanager gets an incident's trigger and resolve. They notify only of alerts that are still
+// firing, and a failover is over within a second. So the resolve is held back until the alert has had time to reach somebody. Alertmanager
+// also forgets its alerts when it restarts, so the firing ones are resent regularly.
 //
-// The journal keeps an incident until its resolve is delivered, so the next leader goes on. For other formats a pager does nothing.
+// The journal keeps an incident until its resolve is delivered, so the next leader continues. For other formats it does nothing.
 type pager struct {
 	Target
 	firing map[uint64]alert // by incident
@@ -21,7 +21,7 @@ type pager struct {
 	nextRepeat, pausedUntil time.Time
 }
 
-// alert is what a receiver knows of an incident.
+// alert is the state of an incident's alert at the receiver.
 type alert struct {
 	since time.Time // when it began to fire there
 	// hasOutcome says that it has the words of the incident's end.
@@ -40,7 +40,7 @@ const (
 
 func newPager(t Target) *pager { return &pager{Target: t, firing: map[uint64]alert{}} }
 
-// agenda is what can be sent now.
+// agenda lists the notifications that can be sent now, and says when to check again.
 type agenda struct {
 	// released are the incidents whose next message need not wait.
 	released []journal.Incident
@@ -50,7 +50,7 @@ type agenda struct {
 	wait time.Duration
 }
 
-// within makes sure that the agenda is asked for again after d, unless d is 0.
+// within shortens the wait until the next check to d, unless d is 0.
 func (a *agenda) within(d time.Duration) {
 	if d > 0 && (a.wait == 0 || d < a.wait) {
 		a.wait = d
@@ -92,7 +92,7 @@ func (p *pager) agenda(incidents []journal.Incident, now time.Time) (a agenda) {
 	return a
 }
 
-// planRepeats chooses the alerts that are sent again: all of them when that is due, else those that lack their outcome.
+// planRepeats chooses the firing alerts to resend: all when the interval is over, else those whose incident has ended meanwhile.
 func (p *pager) planRepeats(a *agenda, firing []journal.Incident, now time.Time) {
 	if len(firing) == 0 {
 		return
@@ -114,20 +114,20 @@ func (p *pager) planRepeats(a *agenda, firing []journal.Incident, now time.Time)
 	}
 }
 
-// adopt takes over an alert that an earlier leader sent. It does not count on an outcome being news: another trigger would open a
-// PagerDuty incident that somebody has closed.
+// adopt starts tracking an alert that an earlier leader sent. It assumes that the outcome was sent too, because another trigger would
+// reopen a PagerDuty incident that somebody has closed.
 func (p *pager) adopt(i journal.Incident, since time.Time) {
 	if _, known := p.firing[i.ID]; !known {
 		p.firing[i.ID] = alert{since: since, hasOutcome: i.Ended != nil}
 	}
 }
 
-// heldUntil is when an alert has fired for long enough.
+// heldUntil returns the time at which an incident's alert has fired for long enough to be resolved.
 func (p *pager) heldUntil(i journal.Incident) time.Time {
 	return p.firing[i.ID].since.Add(p.firesFor(i))
 }
 
-// firesFor is the least time for which an incident's alert fires.
+// firesFor returns how long an incident's alert must fire before it may be resolved.
 func (p *pager) firesFor(i journal.Incident) time.Duration {
 	switch {
 	case isPromotion(i):
@@ -144,7 +144,7 @@ func isPromotion(i journal.Incident) bool {
 	return incident.Kind(i.Kind) == incident.Failover || incident.Kind(i.Kind) == incident.Switchover
 }
 
-// notice returns the nth message of an incident, from 0. The trigger of an alert has the newest words, because people read it later.
+// notice returns an incident's trigger (nth is 0) or resolve. An alert's trigger has the newest text, because people read it later.
 func (p *pager) notice(i journal.Incident, nth int, link string, now time.Time) Notice {
 	if !p.keepsAlerts() || nth > 0 {
 		return noticeOf(i, nth, link)
@@ -159,14 +159,14 @@ func (p *pager) notice(i journal.Incident, nth int, link string, now time.Time) 
 	return n
 }
 
-// triggered notes that the receiver has taken an incident's first message.
+// triggered records that the receiver has accepted an incident's trigger.
 func (p *pager) triggered(i journal.Incident, now time.Time) {
 	if p.keepsAlerts() {
 		p.firing[i.ID] = alert{since: now, hasOutcome: i.Ended != nil}
 	}
 }
 
-// repeated notes that the receiver has taken the repeats of an agenda that was made at that time.
+// repeated records that the receiver has accepted the resent alerts, which were scheduled at the time planned.
 func (p *pager) repeated(incidents []journal.Incident, planned time.Time) {
 	for _, i := range incidents {
 		p.firing[i.ID] = alert{since: p.firing[i.ID].since, hasOutcome: i.Ended != nil}
@@ -176,8 +176,8 @@ func (p *pager) repeated(incidents []journal.Incident, planned time.Time) {
 	}
 }
 
-// notRepeated notes that the receiver is away. Alertmanager may have lost its alerts, so those that may not have reached anybody yet
-// fire for their whole time again.
+// notRepeated records that the receiver is unreachable. Alertmanager may have lost its alerts, so those that may not have reached
+// anybody yet restart their firing time.
 func (p *pager) notRepeated(incidents []journal.Incident, now time.Time) {
 	p.pausedUntil = now.Add(repeatEvery)
 	for _, i := range incidents {

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// queue remembers the tries for one target. What was delivered is in the journal.
+// queue tracks the delivery attempts and backoffs for one target. Completed deliveries are in the journal.
 type queue struct {
 	name  string
 	tries map[try]tried
@@ -17,13 +17,13 @@ type queue struct {
 	until time.Time
 }
 
-// try names a message: the nth of an incident, from 0.
+// try identifies a notification: an incident's trigger (n is 0) or its resolve.
 type try struct {
 	incident uint64
 	n        int
 }
 
-// tried is what came of the tries so far.
+// tried is the number of failed attempts to send one notification, and the time of the next.
 type tried struct {
 	times int
 	next  time.Time // not before
@@ -38,9 +38,8 @@ const (
 	tooOld = 6 * time.Hour
 )
 
-// next is the message to send now, nil when there is none; then wait says when to ask again, 0 for
-// when the journal changes. Messages of an incident go in order. Those that were tried less
-// go first, so that one which a receiver does not take holds up no other.
+// next returns the notification to send now. If there is none, wait says when to ask again; 0 means when the journal changes. An incident's
+// notifications go in order. Those with fewer attempts go first, so that a rejected one blocks no other.
 func (q *queue) next(incidents []journal.Incident, now time.Time) (i *journal.Incident, n int, wait time.Duration) {
 	type due struct {
 		i *journal.Incident
@@ -70,7 +69,7 @@ func (q *queue) next(incidents []journal.Incident, now time.Time) (i *journal.In
 	return nil, 0, wait
 }
 
-// failed notes a try that failed. The pauses grow. A receiver may ask for one before all other messages, too.
+// failed records a failed attempt and increases its backoff. asked is the receiver's Retry-After, which delays all messages.
 func (q *queue) failed(i uint64, n int, asked time.Duration, now time.Time) {
 	t := q.tries[try{i, n}]
 	pause := retry.Backoff{First: pauseAtFirst, Max: pauseAtMost}.After(t.times + 1)
@@ -78,7 +77,7 @@ func (q *queue) failed(i uint64, n int, asked time.Duration, now time.Time) {
 	q.until = now.Add(min(asked, pauseAtMost))
 }
 
-// delivered notes that the receiver has a message. It is not sent again, only noted in the journal.
+// delivered records that the receiver has a notification. It is not sent again, only recorded in the journal.
 func (q *queue) delivered(i uint64, n int) { q.note(i, n, tried{sent: true}) }
 
 func (q *queue) sent(i uint64, n int) bool { return q.tries[try{i, n}].sent }
@@ -90,5 +89,5 @@ func (q *queue) note(i uint64, n int, t tried) {
 	q.tries[try{i, n}] = t
 }
 
-// forget drops what the journal knows by now.
+// forget drops a notification's retry state, once the journal has recorded its delivery.
 func (q *queue) forget(i uint64, n int) { delete(q.tries, try{i, n}) }

@@ -21,7 +21,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// Target is a receiver of messages.
+// Target is a configured receiver of notifications, such as a Slack webhook or PagerDuty.
 type Target struct {
 	Name string
 	// URL is where messages are sent to. It is a secret.
@@ -39,12 +39,12 @@ func (t Target) wants(kind, product string) bool {
 	return slices.Contains(t.News, kind) && (len(t.Products) == 0 || product == "" || slices.Contains(t.Products, product))
 }
 
-// keepsAlerts says whether the receiver makes an alert of a trigger, and ends it at the resolve.
+// keepsAlerts reports whether the receiver opens an alert at a trigger, and closes it at the resolve.
 func (t Target) keepsAlerts() bool {
 	return t.Format == formatPagerDuty || t.Format == formatAlertmanager
 }
 
-// got returns how many of an incident's messages the target has, and whether it is to hear of the incident.
+// got returns how many of an incident's notifications the target has received, and whether it is among the recipients.
 func (t Target) got(i journal.Incident) (messages int, ours bool) {
 	at := slices.IndexFunc(i.Targets, func(to journal.Target) bool { return to.Name == t.Name })
 	if at < 0 {
@@ -60,7 +60,7 @@ const (
 	SignatureHeader = "Failoverd-Signature"
 )
 
-// Sign is the signature of a body that was sent at a time, in Unix seconds.
+// Sign returns the HMAC-SHA256 signature of a webhook body and its timestamp, which is in Unix seconds.
 func Sign(secret, timestamp string, body []byte) string {
 	mac := hmac.New(sha256.New, []byte(secret))
 	mac.Write([]byte(timestamp + "."))
@@ -104,7 +104,7 @@ func newClient() *http.Client {
 	}
 }
 
-// refusal is an answer that is no success.
+// refusal is a receiver's HTTP response with a status other than 2xx.
 type refusal struct {
 	status string
 	answer string
@@ -158,7 +158,7 @@ func (t Target) postBody(ctx context.Context, client *http.Client, body []byte, 
 // secretLeast is the shortest part of a URL that counts as a secret, in bytes.
 const secretLeast = 6
 
-// redact takes out of a text what nobody is to read: the secrets, and all parts of the URL.
+// redact removes the target's secrets and all parts of its URL from text.
 func (t Target) redact(text string) string {
 	secrets := []string{t.URL, t.RoutingKey, t.Secret}
 	if u, err := url.Parse(t.URL); err == nil {

@@ -2,7 +2,7 @@ package object
 
 import "context"
 
-// Abandoning returns when ctx ends, even if call does not: a file system that hangs heeds no context.
+// Abandoning runs call in a goroutine, and returns when ctx ends even if call does not: a hung file system ignores contexts.
 func Abandoning[T any](ctx context.Context, call func() (T, error)) (T, error) {
 	var value, none T
 	done := make(chan error, 1)

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Observed is a Store that remembers whether it failed a write. After work that both reads elsewhere and writes here, it tells whose
-// fault an error was, and how much of the time was the store's.
+// Observed is a Store wrapper that records write failures, bytes written and time spent writing. A job that also reads from elsewhere uses
+// it to tell whether an error or a delay was the store's.
 type Observed struct {
 	Store
 	failed atomic.Bool
@@ -28,7 +28,7 @@ func (o *Observed) Written() (bytes int64, busy time.Duration) {
 	return o.bytes, o.busy
 }
 
-// timing counts a write of so many bytes, which lasts until done is called.
+// timing records the start of a write of this size. The caller calls done when it ends.
 func (o *Observed) timing(bytes int) (done func()) {
 	o.count(1, 0)
 	return func() { o.count(-1, bytes) }

@@ -2,7 +2,7 @@ package object
 
 import "context"
 
-// Refusing is a Store and a Keeper that fails every call with Err. It stands in for a store that is not to be asked.
+// Refusing is a Store and a Keeper that fails every call with Err. It replaces a store that must not be contacted.
 type Refusing struct{ Err error }
 
 // Get implements Store.

@@ -31,13 +31,13 @@ var (
 	ErrUnavailable = errors.New("object store unavailable")
 )
 
-// Object is a whole object and the opaque tag of this content.
+// Object is an object's content and its ETag.
 type Object struct {
 	Body []byte
 	ETag string
 }
 
-// Entry is one line of a listing.
+// Entry is one object in the result of Store.List.
 type Entry struct {
 	Key  string
 	Size int64 // bytes
@@ -77,7 +77,7 @@ type Store interface {
 	Discard(ctx context.Context, u Unfinished) error
 }
 
-// Condition is what must hold for a Put to take.
+// Condition is the precondition of a write: Always, IfAbsent or IfMatch.
 type Condition struct {
 	kind conditionKind
 	etag string
@@ -108,7 +108,7 @@ func (c Condition) Absent() bool { return c.kind == ifAbsent }
 // Match returns the ETag that the object must have, if one is asked for.
 func (c Condition) Match() (etag string, asked bool) { return c.etag, c.kind == ifMatch }
 
-// Holds decides the condition against an object's present state.
+// Holds reports whether an object in this state meets the condition.
 func (c Condition) Holds(exists bool, etag string) bool {
 	switch c.kind {
 	case ifAbsent:
@@ -134,10 +134,8 @@ func (c Condition) String() string {
 // maxKeyBytes is S3's limit on an object key.
 const maxKeyBytes = 1024
 
-// CheckKey refuses keys that some store could not hold or would read
-// differently: a key is non-empty segments joined by single slashes, none of
-// them starting with a dot (a directory store keeps its own files there, and
-// "..", of course, leads out of it).
+// CheckKey refuses keys that some store could not hold or would read differently. A key is non-empty segments joined by single slashes. No
+// segment starts with a dot: a directory store uses such names itself, and ".." would escape it.
 func CheckKey(key string) error {
 	if key == "" || len(key) > maxKeyBytes {
 		return fmt.Errorf("object key of %d bytes: want 1 to %d", len(key), maxKeyBytes)
@@ -155,7 +153,7 @@ func CheckKey(key string) error {
 	return nil
 }
 
-// CheckRange refuses a range that no object has.
+// CheckRange refuses a negative offset or a size below 1.
 func CheckRange(offset, size int64) error {
 	if offset < 0 || size < 1 {
 		return fmt.Errorf("range of %d bytes from %d on", size, offset)
@@ -169,9 +167,8 @@ func ETagOf(body []byte) string {
 	return `"` + hex.EncodeToString(sum[:16]) + `"`
 }
 
-// Upload is an object on its way into a store, for objects that are too large for memory. One goroutine at a time uses
-// it, and it ends with Commit or Abort. An abandoned upload leaves data in the store that costs money until it is
-// discarded (see Store.Unfinished).
+// Upload writes an object in pieces, for objects that are too large for memory. One goroutine at a time uses it, and it ends with Commit or
+// Abort. An abandoned upload leaves data in the store that costs money until it is discarded (see Store.Unfinished).
 type Upload interface {
 	// Write appends p, which the caller may use again. It may return the error of an
 	// earlier piece that was still under way. After an error only Abort is of use.
@@ -206,7 +203,7 @@ type Deleted struct {
 	At time.Time
 }
 
-// Keeper is a Store that can keep what is deleted or overwritten, as a bucket with versions does.
+// Keeper is a Store that can recover deleted or overwritten objects, as a versioned bucket can.
 type Keeper interface {
 	// Deleted returns what can be brought back of the keys that start with prefix, sorted by key.
 	Deleted(ctx context.Context, prefix string) ([]Deleted, error)

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// answers is a product's summary as a page prints it.
+// answers is the view of a product's summary: what happened, whether writes work, whether any were lost, and what to do.
 type answers struct {
 	Question string
 	Happened []happening
@@ -24,14 +24,14 @@ type happening struct {
 	Ago string
 }
 
-// answer is the answer to one question. Class is good, bad or caution, and empty for what is neither.
+// answer is one question of the summary with its answer. Class is the CSS class: good, bad, caution or empty.
 type answer struct {
 	Question, Class, Text string
 	// ID is set where the answer is a part of its own.
 	ID string
 }
 
-// answersOf returns nil for no summary, which is what a watcher of an earlier release sends.
+// answersOf builds the view of a product's summary. It returns nil if s is nil, as it is from a watcher of an earlier release.
 func answersOf(s *api.Summary, now time.Time) *answers {
 	if s == nil {
 		return nil
@@ -47,7 +47,7 @@ func answersOf(s *api.Summary, now time.Time) *answers {
 	return out
 }
 
-// answersOfPlan are for the page of a plan that has ended. Those about the present are parts, and the others stay as they are.
+// answersOfPlan builds the summary view for the page of a finished plan. Only the answers about the present update live.
 func answersOfPlan(s api.Summary) *answers {
 	out := answersOf(&s, time.Time{})
 	for i := range out.Happened {
@@ -64,6 +64,7 @@ func minutesAgo(at, now time.Time) string {
 	return capital(minutes(max(now.Sub(at).Milliseconds(), 0))) + " ago"
 }
 
+// classOf returns the CSS class of an answer: good if it is the hoped one, caution if it is unknown, and else bad.
 func classOf(c topology.Claim, hoped topology.Answer) string {
 	switch c.Answer {
 	case hoped:
@@ -74,8 +75,8 @@ func classOf(c topology.Claim, hoped topology.Answer) string {
 	return "bad"
 }
 
-// failedOver says that the product's summary still tells of a failover.
+// failedOver reports whether the product's summary still lists a recent failover.
 func (p product) failedOver() bool { return p.Summary != nil && p.Summary.Failover() != nil }
 
-// writable says that the product's summary says that writes work.
+// writable reports whether the product accepts writes, according to its summary.
 func (p product) writable() bool { return p.Summarized().Writes.Answer == topology.Yes }

@@ -16,7 +16,7 @@ import (
 //go:embed static
 var static embed.FS
 
-// hashes are those of the assets by name, as in panel.css.
+// hashes maps the name of each static file, such as panel.css, to a hash of its content.
 var hashes = func() map[string]string {
 	out := map[string]string{}
 	must(fs.WalkDir(static, "static", func(path string, entry fs.DirEntry, err error) error {
@@ -37,10 +37,10 @@ func must(err error) {
 	}
 }
 
-// asset is the address of an asset, which is another when its content is.
+// asset returns the URL of a static file. The URL contains the content's hash, so it changes with the file.
 func asset(name string) string { return login.StaticPath + name + "?v=" + hashes[name] }
 
-// assets serves what needs no login. A browser asks again only for what it has under another address.
+// assets serves the static files, without a login. Browsers may cache a file for ever if its URL has the current hash.
 var assets = gzhttp.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, login.StaticPath)
 	hash, known := hashes[name]

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/panel/login"
 )
 
-// brakeView is the page of the brake, which is about all products.
+// brakeView is the data of the page for the brake, which stops automatic failovers of all products.
 type brakeView struct {
 	// Form says that the form is shown, and Given is what stands in it.
 	Form    bool
@@ -40,7 +40,7 @@ func brakeParts(v *visit) []part {
 	return []part{{id: "brake-state", template: "brake-state", view: func() any { return v.now.Brake }}}
 }
 
-// brakeText says what the brake does where all products are shown. One product alone never needs it.
+// brakeText returns a sentence on the failover brake for the fleet page. It is empty unless the user sees all of several products.
 func brakeText(v *visit) string {
 	b := v.now.Brake
 	switch {

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// drawing is a chain as a picture: who replicates from whom.
+// drawing is the SVG diagram of a replication chain: a box for each server, and an arrow for each link.
 type drawing struct {
 	Width, Height int
 	Nodes         []node
@@ -20,7 +20,7 @@ type drawing struct {
 	Text string
 }
 
-// node is a server. X and Y are its upper left corner.
+// node is the box of one server in a chain's diagram. X and Y are its upper left corner.
 type node struct {
 	X, Y         int
 	Name, Detail string
@@ -30,10 +30,10 @@ type node struct {
 	Master                bool
 }
 
-// link is an arrow from a source to its replica. Path is its line, and Tip its point.
+// link is an arrow from a source to its replica. Path and Tip are the SVG paths of its line and its head.
 type link struct{ Path, Tip, State string }
 
-// legendItem explains one symbol. Shape is link, box, promotion or area, and Class the class that the symbol has in its picture.
+// legendItem explains one symbol of a diagram or graph. Shape is link, box, promotion or area, and Class is its CSS class.
 type legendItem struct{ Shape, Class, Text string }
 
 var chainLegend = []legendItem{
@@ -41,7 +41,7 @@ var chainLegend = []legendItem{
 	{"box", "away", "has a fault, or is out of rotation"}, {"box", "down", "does not answer"},
 }
 
-// Legend explains the arrows and the boxes that the drawing has.
+// Legend returns the legend entries for the kinds of arrow and box that occur in the diagram.
 func (d drawing) Legend() []legendItem {
 	return slices.DeleteFunc(slices.Clone(chainLegend), func(item legendItem) bool {
 		return !slices.ContainsFunc(d.Links, func(l link) bool { return l.State == item.Class }) &&
@@ -61,7 +61,7 @@ const (
 
 var seatOrder = []topology.Seat{topology.Master, topology.Candidate, topology.Slave, topology.Dump}
 
-// draw lays a chain out: replicas stand to the right of their source, one below the other.
+// draw builds the diagram of a chain. Replicas are placed to the right of their source, one below the other.
 func draw(product string, servers []api.Server, zones []string) drawing {
 	var d drawing
 	var words []string
@@ -110,7 +110,7 @@ func draw(product string, servers []api.Server, zones []string) drawing {
 	return d
 }
 
-// detailOf is the second line of a box: the seat, and the lag if there is any.
+// detailOf returns the second line of a server's box in the diagram: its seat, and its lag if there is any.
 func detailOf(s api.Server) string {
 	if s.Behind == nil || s.Behind.Ms < 1000 {
 		return string(s.Seat)
@@ -118,7 +118,7 @@ func detailOf(s api.Server) string {
 	return labelled(string(s.Seat)+" · ", "lag", api.Seconds(s.Behind.Ms))
 }
 
-// labelled is a line of a box. A long value has no room for its label: the end of a zone's name tells it from the others.
+// labelled formats one line of a diagram box. It omits the label if the line is too long, so that the end of the value stays visible.
 func labelled(before, label, value string) string {
 	if line := before + label + " " + value; value != "" && utf8.RuneCountInString(line) <= detailRunes {
 		return line
@@ -132,8 +132,8 @@ func inOrder(servers []api.Server) []api.Server {
 	})
 }
 
-// zoneColours is how many colours the styles have for zones. None is red, amber or green. Further zones share them:
-// the name stands beside each.
+// zoneColours is the number of zone colours in the style sheet. None is red, amber or green. Further zones reuse them, with their name
+// shown.
 const zoneColours = 6
 
 func zoneClass(zone string, zones []string) string {
@@ -147,7 +147,7 @@ func zoneClass(zone string, zones []string) string {
 	return fmt.Sprintf("zone zone-%d", at%zoneColours)
 }
 
-// serverState is how a server is, in a word.
+// serverState is a server's status as a page shows it: a CSS class, a short label and a reason.
 type serverState struct {
 	Class string // up, busy, away or down
 	Word  string

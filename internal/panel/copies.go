@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 )
 
-// copiesCard is what there is to restore a product from.
+// copiesCard is the data of one product's card on the backups page.
 type copiesCard struct {
 	ID, Name string
 	// Copies is nil when no dump service reports.
@@ -29,13 +29,13 @@ type copiesCard struct {
 
 type restoreCommand struct{ What, Line string }
 
-// week is one row of the calendar. Month is that of its Monday, and empty when the row above has the same.
+// week is one row of the backup calendar. Month is that of its Monday, and empty when the row above has the same.
 type week struct {
 	Month string
 	Days  []day
 }
 
-// day is one day of the calendar.
+// day is one day of the backup calendar, with its snapshots and drills.
 type day struct {
 	wire.Day
 	Number int
@@ -43,7 +43,7 @@ type day struct {
 	Text, Class string
 }
 
-// calendarWeeks are how many weeks a calendar shows.
+// calendarWeeks is the number of weeks that the backup calendar shows.
 const calendarWeeks = 6
 
 func copiesParts(v *visit) []part {
@@ -106,7 +106,7 @@ func copiesOf(id string, p api.Product, now time.Time) copiesCard {
 	return card
 }
 
-// inMinutes leaves what is not known (-1) as it is.
+// inMinutes rounds milliseconds down to whole minutes. A negative value (unknown) is returned unchanged.
 func inMinutes(ms int64) int64 {
 	if ms < 0 {
 		return ms
@@ -114,7 +114,7 @@ func inMinutes(ms int64) int64 {
 	return ms / 60_000 * 60_000
 }
 
-// rangeInMinutes rounds the end of each window down, unless nothing would be left of it.
+// rangeInMinutes rounds the end of each restorable time window down to the minute, unless the window would become empty.
 func rangeInMinutes(r *wire.Restorable) *wire.Restorable {
 	if r == nil {
 		return nil
@@ -129,6 +129,7 @@ func rangeInMinutes(r *wire.Restorable) *wire.Restorable {
 	return &rounded
 }
 
+// running returns an empty value for a running snapshot, and nil for none, so that progress causes no page update.
 func running(r *wire.Running) *wire.Running {
 	if r == nil {
 		return nil
@@ -136,7 +137,7 @@ func running(r *wire.Running) *wire.Running {
 	return &wire.Running{}
 }
 
-// weeks is a calendar that ends with this week, Monday first.
+// weeks returns the rows of the backup calendar, which ends with the current week. Weeks start on Monday.
 func weeks(days []wire.Day, now time.Time) []week {
 	known := map[string]wire.Day{}
 	for _, d := range days {

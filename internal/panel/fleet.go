@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
-// tile is a product on the page of all.
+// tile is the data of one product's tile on the fleet page.
 type tile struct {
 	ID, Name, Mode string
 	judgement
@@ -19,7 +19,7 @@ type tile struct {
 	Wide    bool
 }
 
-// tally counts the products.
+// tally holds the product counts at the top of the fleet page.
 type tally struct {
 	Counts []levelCount
 	// All is how many there are. Found is how many of them Query finds.
@@ -51,7 +51,7 @@ type levelCount struct {
 	N     int
 }
 
-// searched is what is searched for.
+// searched returns the search text of the request, as the view of a page.
 func searched(v *visit) (any, error) { return v.URL.Query().Get("q"), nil }
 
 func fleetParts(v *visit) []part {
@@ -88,7 +88,7 @@ func fleetParts(v *visit) []part {
 	return append(parts, pagerPart(v, pager))
 }
 
-// matches says whether each word is in what there is to say of the product or its servers.
+// matches reports whether every word of search occurs in the product's names, servers, mode or level.
 func (p product) matches(search string) bool {
 	if search == "" { // all are asked once a second
 		return true

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
-// frame is what the layout gets: all that stands around the content of a page.
+// frame is the data of the layout template: the title, navigation and status around a page's content.
 type frame struct {
 	Title  string
 	Nav    []navItem
@@ -28,7 +28,7 @@ type frame struct {
 	Content template.HTML
 }
 
-// frame puts a frame around the content of a page.
+// frame returns the layout's data for a page whose rendered content is body.
 func (v *visit) frame(one page, pieces []piece, body string) frame {
 	title := one.title
 	if p, known := v.product(); known {
@@ -40,7 +40,7 @@ func (v *visit) frame(one page, pieces []piece, body string) frame {
 		Content: template.HTML(body)} // made by our own templates
 }
 
-// frameParts are the parts that every page has.
+// frameParts returns the live parts that every page has: the leader's status, the other watchers and the problem banner.
 func (v *visit) frameParts() []part {
 	return []part{
 		{id: "watch", template: "watch", view: v.watch},
@@ -50,7 +50,7 @@ func (v *visit) frameParts() []part {
 	}
 }
 
-// watch says whether a leader answers the panel, and what it means when none does.
+// watch is the data of the indicator that shows whether the panel reaches a leader, only a follower, or no watcher.
 type watch struct {
 	// State is live, leaderless or lost.
 	State string
@@ -72,7 +72,7 @@ func (v *visit) watch() any {
 	}
 }
 
-// others are the watchers at which a person can go on when this panel fails.
+// others returns the other watchers, whose panels the user can open if this one fails.
 func (v *visit) others() any {
 	var out []api.Watcher
 	for _, w := range v.now.Watchers {
@@ -84,7 +84,7 @@ func (v *visit) others() any {
 	return out
 }
 
-// problems is what needs a person, as every page shows it.
+// problems is the data of the banner, on every page, that lists what needs an operator.
 type problems struct {
 	// Needs counts the products. It is at least 1 while a watcher is missing.
 	Needs int

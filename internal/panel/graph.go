@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// graphsView is the last hour of a server or a product, or as much of it as is known.
+// graphsView holds the lag and commit graphs of a server or a product, for up to the last hour.
 type graphsView struct {
 	Graphs []graph
 	// Minutes is the time that they cover, in steps of the length step.
@@ -24,13 +24,13 @@ type graphsView struct {
 	Problem string
 }
 
-// promotionMark is a line through the step in which the master changed.
+// promotionMark is a vertical line in a graph, at the time step in which the master changed.
 type promotionMark struct {
 	Step       int
 	Kind, Text string
 }
 
-// graph is one series as a picture, which is one unit wide for each step and graphHeight high.
+// graph is the SVG chart of one time series. It is one unit wide for each time step, and graphHeight high.
 type graph struct {
 	Title string
 	// Now, Highest and Top are the present value, the highest one and the top of the scale. Highest is empty where Now says it.
@@ -46,7 +46,7 @@ const (
 	leastMinutes = 2
 )
 
-// unit is how a graph writes its values, and the lowest top of its scale, which keeps noise small.
+// unit holds a graph's value formatter and the minimum top of its scale, which keeps noise small.
 type unit struct {
 	write    func(float64) string
 	leastTop float64
@@ -62,7 +62,7 @@ var (
 	}, 10}
 )
 
-// productGraphs is the part of a product's page that shows its last hour.
+// productGraphs returns the live part of a product's page with the graphs of its last hour.
 func productGraphs(v *visit, p product) part {
 	r, promotions := v.trendsOf(p.Name), v.promotionsOf(p)
 	return part{id: "graphs", template: "graphs", audience: p.Name, view: func() any {
@@ -71,7 +71,7 @@ func productGraphs(v *visit, p product) part {
 	}}
 }
 
-// graphsOf draws both series. With a problem, their present values are unknown.
+// graphsOf builds the lag graph and the commit graph. If problem is not empty, their current values are shown as unknown.
 func graphsOf(t api.Trends, lagTitle, commitsTitle, problem string) graphsView {
 	out := graphsView{Problem: problem}
 	if problem != "" {
@@ -89,7 +89,7 @@ func graphsOf(t api.Trends, lagTitle, commitsTitle, problem string) graphsView {
 	return out
 }
 
-// knownSteps counts the steps from the first one that has a value.
+// knownSteps returns the number of time steps from the first one with a value to the end of the series.
 func knownSteps(s api.Series) int {
 	first := slices.IndexFunc(s.Peaks, func(peak *float64) bool { return peak != nil })
 	if first < 0 {
@@ -98,7 +98,7 @@ func knownSteps(s api.Series) int {
 	return len(s.Peaks) - first
 }
 
-// lastSteps returns the end of a series. A step that has just begun has no peak yet, and gets the present value.
+// lastSteps returns the last n time steps of a series. The newest step gets the current value if it has no peak yet.
 func lastSteps(s api.Series, n int) api.Series {
 	s.Peaks = slices.Clone(s.Peaks[max(len(s.Peaks)-n, 0):])
 	if last := len(s.Peaks) - 1; last >= 0 && s.Peaks[last] == nil {
@@ -107,7 +107,7 @@ func lastSteps(s api.Series, n int) api.Series {
 	return s
 }
 
-// marked adds the promotions that fall into the time of the graphs.
+// marked returns g with a mark for each promotion within the graphs' time range.
 func (g graphsView) marked(promotions []topology.Promotion, now time.Time) graphsView {
 	if len(g.Graphs) == 0 || g.step <= 0 {
 		return g
@@ -122,7 +122,7 @@ func (g graphsView) marked(promotions []topology.Promotion, now time.Time) graph
 	return g
 }
 
-// Legend explains the marks and the gaps that the graphs have.
+// Legend returns the legend entries for the promotion marks and gaps that occur in the graphs.
 func (g graphsView) Legend() (out []legendItem) {
 	for _, kind := range []promote.Kind{promote.Failover, promote.Switchover} {
 		if slices.ContainsFunc(g.Promotions, func(m promotionMark) bool { return m.Kind == string(kind) }) {
@@ -172,7 +172,7 @@ func roundUp(v float64) float64 {
 	return math.Ceil(v/power) * power
 }
 
-// pathsOf draws each run of known values as a staircase, so that a single value is visible and no line crosses a gap.
+// pathsOf returns the SVG paths of a series. Each run of known values is a staircase, so one value is visible and no line crosses a gap.
 func pathsOf(values []*float64, top float64) (line, area, gaps string) {
 	y := func(i int) int { return graphHeight - int(math.Round(*values[i]/top*graphHeight)) }
 	for from, to := 0, 0; from < len(values); from = to {

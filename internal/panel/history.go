@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// historyPage is what happened, and what was skipped, newest first.
+// historyPage is the data of the history page: past and skipped actions, newest first, with the page's filters.
 type historyPage struct {
 	// Product, What and Actor are what is shown alone; empty for all.
 	Product, What, Actor string
@@ -34,10 +34,10 @@ type historyRow struct {
 	Plan uint64
 }
 
-// historyShown is how many entries a page has.
+// historyShown is the number of entries that the history page shows at most.
 const historyShown = 100
 
-// asked is how long the watchers may take for what a page shows once.
+// asked limits the API requests for page content that is loaded once and not updated live.
 const asked = 5 * time.Second
 
 func historyView(v *visit) (any, error) {
@@ -66,7 +66,7 @@ func historyView(v *visit) (any, error) {
 	return page, nil
 }
 
-// with inserts a choice that is not there yet.
+// with inserts one into the sorted choices, unless it is empty or already there.
 func with(choices []string, one string) []string {
 	at, found := slices.BinarySearch(choices, one)
 	if found || one == "" {
@@ -94,7 +94,7 @@ func byOf(e journal.Entry) string {
 	return e.Actor + " (" + e.Via + ")"
 }
 
-// resultOf says how it ended, with the class of a state.
+// resultOf returns the CSS class and the text for the result of a history entry.
 func resultOf(e journal.Entry) (class, text string) {
 	switch {
 	case e.Result == journal.ResultDone:

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// snapshot is what the watchers said at one moment. It is never changed.
+// snapshot is the immutable status of all products and watchers, as fetched from the API at one moment.
 type snapshot struct {
 	// number counts the snapshots of this process.
 	number uint64
@@ -30,7 +30,7 @@ type snapshot struct {
 	products []product
 }
 
-// product is a product by its name.
+// product returns the product with this name, and whether it exists.
 func (s *snapshot) product(name string) (product, bool) {
 	at := slices.IndexFunc(s.products, func(p product) bool { return p.Name == name })
 	if at < 0 {
@@ -39,7 +39,7 @@ func (s *snapshot) product(name string) (product, bool) {
 	return s.products[at], true
 }
 
-// ageMs is how old the content is, -1 when there is none. It goes by the wall clock too, which runs on while a laptop sleeps.
+// ageMs returns the status's age, or -1 if none was fetched. It also checks the wall clock, which runs on while a laptop sleeps.
 func (s *snapshot) ageMs(now time.Time) int64 {
 	if s.at.IsZero() {
 		return -1
@@ -47,8 +47,8 @@ func (s *snapshot) ageMs(now time.Time) int64 {
 	return max(now.Sub(s.at), now.Round(0).Sub(s.at)).Milliseconds()
 }
 
-// hub asks the watchers for all pages together: at once when the journal moved, and else
-// once a second, for as long as a page is open.
+// hub fetches the watchers' status for all open pages together: whenever the journal changes, and otherwise once a second. It
+// polls only while a page is open.
 type hub struct {
 	Config
 	// boot tells the numbers of this process from those of the one before it.
@@ -75,14 +75,14 @@ func newHub(cfg Config) *hub {
 	return &hub{Config: cfg, boot: rand.Text()[:8], latest: &snapshot{lost: "no watcher was asked yet"}, next: make(chan struct{})}
 }
 
-// current is the latest snapshot, and what is closed when there is another.
+// current returns the latest status snapshot, and a channel that is closed when a newer one exists.
 func (h *hub) current() (*snapshot, <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.latest, h.next
 }
 
-// look returns a snapshot that is not older than atMost; 0 asks anew.
+// look returns a status snapshot that is not older than atMost. With 0 it always fetches a new one.
 func (h *hub) look(ctx context.Context, atMost time.Duration) *snapshot {
 	called := h.Now()
 	h.asking.Lock()
@@ -100,7 +100,7 @@ func (h *hub) look(ctx context.Context, atMost time.Duration) *snapshot {
 	return next
 }
 
-// ask asks the leader, or who answers while there is none.
+// ask builds the next snapshot from the leader's status, or from any watcher's if no leader answers.
 func (h *hub) ask(ctx context.Context, last snapshot) *snapshot {
 	next := last
 	next.number++
@@ -134,7 +134,7 @@ func (h *hub) status(ctx context.Context, within time.Duration, local bool) (api
 	return h.Client.Status(ctx, local)
 }
 
-// open counts an open page. It is to call the function when it is closed.
+// open registers an open page, and starts polling for the first one. The caller must call closed when the page closes.
 func (h *hub) open() (closed func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -152,7 +152,7 @@ func (h *hub) open() (closed func()) {
 	}
 }
 
-// run asks until the last page is closed.
+// run polls the status until ctx ends, which happens when the last page is closed.
 func (h *hub) run(ctx context.Context) {
 	moved := make(chan struct{}, 1)
 	go h.listen(ctx, moved)
@@ -167,7 +167,7 @@ func (h *hub) run(ctx context.Context) {
 	}
 }
 
-// listen says when the journal moved.
+// listen signals on moved whenever the journal changes, until ctx ends.
 func (h *hub) listen(ctx context.Context, moved chan<- struct{}) {
 	for ctx.Err() == nil {
 		_ = h.Client.Events(ctx, 0, func(api.Event) error { // why it ended, the next look says

@@ -13,19 +13,19 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// level is a product's level with its look on a page.
+// level wraps a product's health level, to add its CSS class for the templates.
 type level struct{ summary.Level }
 
 var levelClasses = map[summary.Level]string{summary.NeedsYou: "needs", summary.InProgress: "acting", summary.AtRisk: "risk",
 	summary.Unknown: "unknown", summary.Healthy: "healthy"}
 
-// Class is the level's class in the styles.
+// Class returns the CSS class of the level.
 func (l level) Class() string { return levelClasses[l.Level] }
 
-// place is the level's index in summary.Levels.
+// place returns the level's index in summary.Levels.
 func (l level) place() int { return slices.Index(summary.Levels, l.Level) }
 
-// judgement is what a person has to know first of a product.
+// judgement is a product's headline: its health level, what happened, what failoverd does, and what the operator should do.
 type judgement struct {
 	Level level
 	// Title is what happened in two or three words.
@@ -34,16 +34,16 @@ type judgement struct {
 	What, Does, Do string
 }
 
-// product is one product with what there is to say of it.
+// product is a product's API status together with its headline.
 type product struct {
 	api.Product
 	judgement
 }
 
-// is says that the product has this level.
+// is reports whether the product has the health level l.
 func (j judgement) is(l summary.Level) bool { return j.Level.Level == l }
 
-// worstFirst are all products, by rank and then by name.
+// worstFirst returns all products with their headlines, sorted by rank and then by name.
 func worstFirst(s api.Status) []product {
 	out := make([]product, 0, len(s.Products))
 	for _, p := range s.Products {
@@ -53,8 +53,8 @@ func worstFirst(s api.Status) []product {
 	return out
 }
 
-// rank is the place of a product on the page of all, a number below 100. Those that need a person come first, then those that
-// failed over, then the other levels. Within each the summary's urgency counts.
+// rank returns the product's sort key on the fleet page, a number below 100. Products that need an operator come first, then those that
+// failed over, then the other levels. Within each group the summary's urgency decides.
 func (p product) rank() int {
 	group, urgency := p.judgement.Level.place()+1, 0
 	if p.is(summary.NeedsYou) {
@@ -68,13 +68,13 @@ func (p product) rank() int {
 	return 10*group + 9 - urgency
 }
 
-// First is the first sentence of what happened.
+// First returns the first sentence of the description of what happened.
 func (j judgement) First() string {
 	first, _, _ := strings.Cut(j.What, ". ")
 	return first
 }
 
-// judge puts a product's level and its cause into words.
+// judge returns a product's headline: its health level and the cause, in words.
 func judge(p api.Product) judgement {
 	v := p.Verdict
 	j := judgement{Level: level{p.Level()}, Title: titleOf(v), What: v.Why, Do: p.Summarized().Do.Text}
@@ -104,7 +104,7 @@ func titleOf(v topology.Verdict) string {
 
 const repairsNow = "failoverd repairs it now"
 
-// waitsOrRepairs says what failoverd does about the verdict of a product that needs a person, maybe for something else.
+// waitsOrRepairs says whether failoverd repairs the verdict's fault or waits, for a product that needs an operator for any reason.
 func waitsOrRepairs(p api.Product) string {
 	switch v := p.Verdict; {
 	case v.Action == topology.Failover && p.Rehearsed().Master().Obstacle == promote.ObstacleBrake:
@@ -142,7 +142,7 @@ func causeBesideVerdict(p api.Product) (title, what string) {
 	return "readiness is unknown", p.Rehearsed().Worst().Why
 }
 
-// progress says how far a plan is.
+// progress returns the title of a running plan with its position, such as "step 2 of 9".
 func progress(open promote.Progress) string {
 	steps := open.Steps()
 	if open.Next >= len(steps) {
@@ -151,7 +151,7 @@ func progress(open promote.Progress) string {
 	return fmt.Sprintf("%s: step %d of %d", planTitle(open.Plan), open.Next+1, len(steps))
 }
 
-// planTitle says what a plan is for.
+// planTitle returns a short title for a plan, such as "failover from db1 to db2".
 func planTitle(plan promote.Plan) string {
 	if plan.Kind.Promotes() {
 		return string(plan.Kind) + " from " + plan.From + " to " + plan.Target
@@ -159,7 +159,7 @@ func planTitle(plan promote.Plan) string {
 	return strings.TrimSpace(plan.Purpose.Name(plan.Kind) + " " + plan.Target)
 }
 
-// modeOf is what failoverd may do to a product by itself, as a class and a word.
+// modeOf returns "paused", "auto" or "observed". The word is both the label and the CSS class of the product's mode.
 func modeOf(p api.Product) string {
 	switch {
 	case p.Pause != nil:

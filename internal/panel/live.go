@@ -18,10 +18,10 @@ const (
 	writeWithin = 10 * time.Second
 )
 
-// framePath is the path below /live of the stream for pages that have no parts of their own.
+// framePath is the path below /live of the event stream for pages that have no live parts of their own.
 const framePath = "/frame"
 
-// liveURL is where the changes come from to a page that looks like this.
+// liveURL returns the URL of the event stream that updates a page, starting from the given snapshot and rendered parts.
 func liveURL(r *http.Request, one page, now *snapshot, pieces []piece, boot string) string {
 	query := url.Values{"since": {position(boot, now)}, "shape": {shapeOf(pieces)}}
 	if one.parts == nil {
@@ -39,7 +39,7 @@ func position(boot string, now *snapshot) string {
 	return boot + "-" + strconv.FormatUint(now.number, 10)
 }
 
-// shapeOf names the elements that a page has. When there are others, the page is to be loaded again.
+// shapeOf returns a hash of the IDs of a page's live parts. When the hash changes, the browser must reload the page.
 func shapeOf(pieces []piece) string {
 	var all uint64
 	for _, p := range pieces {
@@ -50,8 +50,8 @@ func shapeOf(pieces []piece) string {
 	return strconv.FormatUint(all, 36)
 }
 
-// live sends the parts of a page whenever they look different. A beat follows once the page has all of a snapshot, so a
-// page whose rendering hangs hears none.
+// live returns the handler that streams a page's changed parts as server-sent events. A heartbeat follows only after all parts of
+// a snapshot are sent, so a page whose rendering hangs receives none.
 func (p *panel) live(one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer p.hub.open()()
@@ -103,8 +103,8 @@ func (p *panel) live(one page) http.Handler {
 	})
 }
 
-// changes are the pieces that look different since then, as the data of an event. Each goes to
-// the element that has its id.
+// changes returns the data of a server-sent event with the parts that changed after snapshot since. Each replaces the HTML
+// element with its ID.
 func changes(pieces []piece, since uint64) []byte {
 	var out bytes.Buffer
 	for _, piece := range pieces {

@@ -23,7 +23,7 @@ type machineServer struct {
 	State                                         serverState
 }
 
-// zoneUse is what stands in one zone.
+// zoneUse counts the machines, masters and servers in one zone, for the machines page.
 type zoneUse struct {
 	Zone, Class                string
 	Machines, Masters, Servers int
@@ -33,7 +33,7 @@ type zoneUse struct {
 	Fatal []fatal
 }
 
-// fatal is a chain that the loss of a zone would stop.
+// fatal names a product that the loss of a zone would stop, and the reason.
 type fatal struct{ Product, Why string }
 
 func machinesParts(v *visit) []part {
@@ -49,7 +49,7 @@ func machinesParts(v *visit) []part {
 	return append(parts, pagerPart(v, pager))
 }
 
-// machinesOf are the hosts of all servers, by zone and host.
+// machinesOf groups the products' servers by host, and sorts the hosts by zone and address.
 func machinesOf(products []product, zones []string) []machine {
 	byHost := map[string]*machine{}
 	for _, p := range products {
@@ -80,7 +80,7 @@ func machinesOf(products []product, zones []string) []machine {
 	return out
 }
 
-// compareHosts sorts addresses by their numbers, and names before them.
+// compareHosts orders IP addresses numerically, and host names before them.
 func compareHosts(a, b string) int {
 	one, _ := netip.ParseAddr(a) // the zero address of a name is less than any
 	other, _ := netip.ParseAddr(b)
@@ -126,8 +126,7 @@ func zonesOf(products []product, zones []string) []zoneUse {
 	return slices.DeleteFunc(out, func(z zoneUse) bool { return z.Servers == 0 })
 }
 
-// withoutZone says why nobody could write to a product if a zone were lost, empty when
-// others would take over.
+// withoutZone explains why the loss of a zone would stop a product's writes. It returns "" if the product would survive it.
 func withoutZone(p api.Product, zone string) string {
 	var master api.Server
 	var lost, heirs, rest []string // those in the zone, and outside of it the heirs and all replicas

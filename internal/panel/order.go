@@ -21,7 +21,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// form is the page of an order.
+// form is the data of the form with which an operator submits a request, such as a switchover.
 type form struct {
 	Product, Back         string
 	Title, About          string
@@ -40,7 +40,7 @@ type form struct {
 	Epoch, Plan uint64
 }
 
-// option is a server that an order may be about, as a dry run found it.
+// option is a server that can be chosen in a request's form, with the result of its dry run.
 type option struct {
 	Server, Seat, Zone, ZoneClass string
 	Chosen, Possible              bool
@@ -51,11 +51,12 @@ type option struct {
 	Steps  []step
 }
 
+// length is one entry of a form's list of durations or modes.
 type length struct{ Value, Text string }
 
 var lengths = []length{{"", "until somebody ends it"}, {"30m", "30 minutes"}, {"2h", "2 hours"}, {"8h", "8 hours"}, {"24h", "1 day"}}
 
-// lengthsWith are the lengths to choose from, with the one that was given.
+// lengthsWith returns the durations that a form offers, plus the given one if it is not among them.
 func lengthsWith(given string) []length {
 	if slices.ContainsFunc(lengths, func(l length) bool { return l.Value == given }) {
 		return lengths
@@ -63,10 +64,10 @@ func lengthsWith(given string) []length {
 	return append(slices.Clone(lengths), length{given, given})
 }
 
-// tried is how long all dry runs for a page may take.
+// tried limits all dry runs for one form together.
 const tried = 5 * time.Second
 
-// orderPage is the page of an order.
+// orderPage returns the page with the form for one kind of operator request.
 func orderPage(o order) page {
 	return page{path: "/products/{product}/" + o.name, template: "order", title: o.title, view: func(v *visit) (any, error) {
 		if err := v.mayOrder(o, false); err != nil {
@@ -76,7 +77,7 @@ func orderPage(o order) page {
 	}}
 }
 
-// mayOrder says who may not give an order. Whoever accepts a loss has to be an admin.
+// mayOrder returns an error if the user's role does not allow the request. Accepting data loss needs the role admin.
 func (v *visit) mayOrder(o order, accept bool) error {
 	role := o.role
 	if accept {
@@ -88,7 +89,7 @@ func (v *visit) mayOrder(o order, accept bool) error {
 	return api.Errorf(api.Forbidden, "%q takes the role %s, and you are %s. Nothing was changed.", o.title, role, v.person.Role)
 }
 
-// form is the page of an order with what is given. A server that was given stays chosen, whatever has become of it.
+// form builds a request's form, filled with the given input. A chosen server stays chosen, even if it no longer qualifies.
 func (v *visit) form(o order, given instruction, problem *api.Error) form {
 	name := v.PathValue("product")
 	p, known := v.product()
@@ -122,7 +123,7 @@ func (v *visit) form(o order, given instruction, problem *api.Error) form {
 	return f
 }
 
-// choices tries the order for each server, all at once.
+// choices dry-runs the request for each eligible server in parallel, and returns the form's choices.
 func (v *visit) choices(o order, p product) []option {
 	ctx, cancel := context.WithTimeout(api.OnBehalfOf(v.Context(), v.person.Name), tried)
 	defer cancel()
@@ -143,7 +144,7 @@ func (v *visit) choices(o order, p product) []option {
 	return out
 }
 
-// try finds out whether the order is possible for the server and, where a loss may be accepted, at which price.
+// try records whether the request is possible for this server. With loses, it also records which data would be lost.
 func (c *option) try(ctx context.Context, client *api.Client, o order, loses bool, a instruction) {
 	reply, err := o.plan(ctx, client, a)
 	if err != nil && loses {
@@ -172,7 +173,7 @@ func reasons(err error) []string {
 	return []string{errorOf(err).Message}
 }
 
-// errorOf is an error as a watcher says it.
+// errorOf converts any error to an *api.Error.
 func errorOf(err error) *api.Error {
 	var wire *api.Error
 	switch {
@@ -184,10 +185,10 @@ func errorOf(err error) *api.Error {
 	return &api.Error{Code: api.Internal, Message: err.Error()}
 }
 
-// maxForm is the longest form that is read.
+// maxForm is the size limit of a submitted form.
 const maxForm = 64 << 10
 
-// parseForm reads a form that was sent. If it cannot, it answers the request itself and returns why.
+// parseForm parses a submitted form. On failure it writes the error response itself, and returns the error.
 func (p *panel) parseForm(w http.ResponseWriter, r *http.Request) error {
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	err := r.ParseForm()
@@ -201,7 +202,7 @@ func (p *panel) parseForm(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// give carries out what a person filled in. Every refusal shows the form again, as it was sent.
+// give returns the handler that executes a submitted request form. A refusal shows the form again, as it was sent.
 func (p *panel) give(o order, one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v := p.visit(r, p.hub.look(r.Context(), 0))
@@ -235,7 +236,7 @@ func (p *panel) give(o order, one page) http.Handler {
 	})
 }
 
-// carryOut sends the order to the watchers, and returns the address of the page that shows what comes of it.
+// carryOut sends the request to the watchers, and returns the URL of the page that shows its result.
 func (o order) carryOut(ctx context.Context, client *api.Client, a instruction) (string, error) {
 	if o.do != nil {
 		return productURL(a.Product), o.do(ctx, client, a)
@@ -252,7 +253,7 @@ func (p *panel) refuse(v *visit, o order, err error) {
 		v.RemoteAddr, "error", err)
 }
 
-// read reads what was filled in. With an error it still returns all that was typed.
+// read parses the fields of a request form. Even with an error it returns everything that was typed.
 func read(filled url.Values, product string) (instruction, error) {
 	a := instruction{Product: product, Server: filled.Get("server"), Reason: strings.TrimSpace(filled.Get("reason")),
 		Length: filled.Get("for"), Accept: filled.Get("accept") != "", Name: strings.TrimSpace(filled.Get("name")),
@@ -269,7 +270,7 @@ func read(filled url.Values, product string) (instruction, error) {
 	return a, nil
 }
 
-// complete says what is missing.
+// complete returns an error that names the first required form field that is missing or wrong.
 func (o order) complete(a instruction) error {
 	missing := ""
 	switch {
@@ -288,7 +289,7 @@ func (o order) complete(a instruction) error {
 	return &api.Error{Code: api.BadRequest, Message: missing + " Nothing was changed."}
 }
 
-// faster says who changed the chain, or is about to, since the person looked at it.
+// faster says who has changed the master, or is changing it, since the user loaded the form.
 func (v *visit) faster() []string {
 	p, _ := v.product()
 	if p.Open != nil && !p.Open.Plan.Kind.Promotes() {

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// order is something that a person can have done to a product. Each has a page of its own.
+// order defines one kind of operator request for a product, such as switchover or pause. Each has its own form page.
 type order struct {
 	// name stands in the address, title on the button; about says what it does.
 	name, title, about string
@@ -30,7 +30,7 @@ type order struct {
 	do   func(context.Context, *api.Client, instruction) error
 }
 
-// instruction is what a person filled in.
+// instruction holds the values that the user entered in a request's form.
 type instruction struct {
 	Product, Server, Reason, Length string
 	// Name is the product's name and Time the time, both as they were typed.
@@ -42,7 +42,7 @@ type instruction struct {
 	Epoch, Plan uint64
 }
 
-// orders are all orders, those that are needed most first.
+// orders lists all operator requests that the panel offers, the most used first.
 var orders = []order{
 	{name: "switchover", title: "Switch over", role: journal.Operator, question: "Next master", reason: true, later: true, named: true,
 		about:   "Makes another server the master while the present one is alive. Writes pause for some tens of milliseconds, and none is lost.",
@@ -127,6 +127,7 @@ var orders = []order{
 		}},
 }
 
+// unless returns a check that gives the reason why if possible is false for a product, and "" otherwise.
 func unless(why string, possible func(product) bool) func(product) string {
 	return func(p product) string {
 		if possible(p) {
@@ -136,11 +137,12 @@ func unless(why string, possible func(product) bool) func(product) string {
 	}
 }
 
+// unlessOne returns a check that gives the reason why if no server of a product fits, and "" otherwise.
 func unlessOne(why string, fits func(api.Server) bool) func(product) string {
 	return unless(why, func(p product) bool { return len(those(fits)(p)) > 0 })
 }
 
-// those are the servers that fit, in the order of their seats.
+// those returns a function that lists a product's servers that fit, sorted by seat.
 func those(fits func(api.Server) bool) func(product) []api.Server {
 	return func(p product) []api.Server {
 		var out []api.Server
@@ -218,14 +220,14 @@ func againstFailover(p product) string {
 	return ""
 }
 
-// button is an order as the product's page shows it.
+// button is a button that leads to the form of an operator request.
 type button struct {
 	Title, About, Address string
 	// Not says why the order is not possible, empty when it is.
 	Not string
 }
 
-// buttons are the orders of a product, the possible ones first.
+// buttons returns the request buttons of a product's page, split into possible and impossible ones.
 func buttons(v *visit, p product) any {
 	var can, cannot []button
 	for _, o := range orders {

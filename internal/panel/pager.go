@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// pageSize is how much of a long list is on one page: what a browser shows at once, and a watcher renders in a moment.
+// pageSize is the number of list items on one page. It keeps rendering fast in both watcher and browser.
 const pageSize = 200
 
-// pager leads through a long list. It is empty when all is on one page.
+// pager is the data of a long list's pagination links. It is the zero value when the list fits on one page.
 type pager struct {
 	From, To, Of int
 	// Back and Next are addresses, empty where there is no such page.
 	Back, Next string
 }
 
-// paged returns what the page that was asked for shows of all.
+// paged returns the items on the page that the query selects, and the pagination links.
 func paged[T any](query url.Values, all []T) ([]T, pager) {
 	if len(all) <= pageSize {
 		return all, pager{}
@@ -43,7 +43,7 @@ func pageURL(query url.Values, number int) string {
 	return "?" + to.Encode()
 }
 
-// pagerPart is the pager as a part of the page.
+// pagerPart returns the pagination links as a live part of the page.
 func pagerPart(v *visit, p pager) part {
 	query := v.URL.Query()
 	return part{id: "pager", template: "pager",

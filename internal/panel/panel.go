@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/panel/login"
 )
 
-// Config is what the panel needs.
+// Config holds the panel's API client and settings.
 type Config struct {
 	// Client asks the watchers. Orders carry the name of the person who is logged in.
 	Client *api.Client
@@ -33,7 +33,7 @@ type Config struct {
 	leaderWithin time.Duration
 }
 
-// panel serves the pages.
+// panel holds the state that the HTTP handlers of all pages share.
 type panel struct {
 	Config
 	hub      *hub
@@ -41,7 +41,7 @@ type panel struct {
 	readings readings
 }
 
-// page is one page of the panel.
+// page defines one page of the panel: its route, its template and the functions that supply its data.
 type page struct {
 	// path is a pattern of http.ServeMux without method and host.
 	path string
@@ -55,7 +55,7 @@ type page struct {
 	view func(*visit) (any, error)
 }
 
-// pages are all pages, in the order of the navigation.
+// pages returns all pages, in the order of the navigation.
 func pages() []page {
 	all := []page{
 		{path: "/{$}", template: "fleet", title: "Fleet", nav: "Fleet", parts: fleetParts, view: searched},
@@ -77,7 +77,7 @@ func pages() []page {
 	return all
 }
 
-// visit is a person's request for a page, for as long as the page is open.
+// visit is one HTTP request for a page or its event stream, with the logged-in user and the status snapshot to show.
 type visit struct {
 	*panel
 	*http.Request
@@ -85,7 +85,7 @@ type visit struct {
 	now    *snapshot
 }
 
-// New returns the pages. They must be behind package login, which names the person.
+// New returns the panel's HTTP handler. It must be wrapped by package login, which identifies the user.
 func New(cfg Config) http.Handler {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -115,14 +115,14 @@ func New(cfg Config) http.Handler {
 	return http.NewCrossOriginProtection().Handler(mux)
 }
 
-// recent is how old what a page shows may be when it is asked for.
+// recent is how old the cached status may be when a page is loaded.
 const recent = time.Second
 
 func (p *panel) visit(r *http.Request, now *snapshot) *visit {
 	return &visit{panel: p, Request: r, person: login.PersonOf(r.Context()), now: now}
 }
 
-// sees are the products that the person may see, the worst first.
+// sees returns the products that the user may see, the most urgent first.
 func (v *visit) sees() []product {
 	if len(v.person.Products) == 0 && v.person.Sees("") {
 		return v.now.products
@@ -130,7 +130,7 @@ func (v *visit) sees() []product {
 	return slices.DeleteFunc(slices.Clone(v.now.products), func(p product) bool { return !v.person.Sees(p.Name) })
 }
 
-// product is the one that the page is about, if there is one and the person may see it.
+// product returns the product that the URL names, if it exists and the user may see it.
 func (v *visit) product() (product, bool) {
 	name := v.PathValue("product")
 	if !v.person.Sees(name) {
@@ -139,7 +139,7 @@ func (v *visit) product() (product, bool) {
 	return v.now.product(name)
 }
 
-// partsOf are those of a page, and those that all pages have.
+// partsOf returns the live parts of a page, including those of the layout.
 func (v *visit) partsOf(one page) []part {
 	parts := v.frameParts()
 	if one.parts != nil {
@@ -148,7 +148,7 @@ func (v *visit) partsOf(one page) []part {
 	return parts
 }
 
-// serve answers with the whole page.
+// serve returns the handler that renders a whole page.
 func (p *panel) serve(one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v := p.visit(r, p.hub.look(r.Context(), recent))
@@ -165,7 +165,7 @@ func (p *panel) serve(one page) http.Handler {
 	})
 }
 
-// content is what the template of a page gets.
+// content is the data that a page's template receives.
 type content struct {
 	// View is what the page's own function returned, Person who looks at it.
 	View   any
@@ -173,7 +173,7 @@ type content struct {
 	pieces []piece
 }
 
-// Part is every piece that a template of this name made, one behind the other.
+// Part returns the concatenated HTML of all live parts that the named template rendered.
 func (c content) Part(name string) template.HTML {
 	var out bytes.Buffer
 	for _, piece := range c.pieces {
@@ -184,7 +184,7 @@ func (c content) Part(name string) template.HTML {
 	return template.HTML(out.String()) // made by our own templates
 }
 
-// show writes a page with its view.
+// show renders a page with its view, and writes it to w.
 func (p *panel) show(w http.ResponseWriter, v *visit, status int, one page, view any) {
 	pieces := p.parts.all(v.now, v.partsOf(one))
 	var body bytes.Buffer
@@ -211,7 +211,7 @@ func (p *panel) write(w http.ResponseWriter, r *http.Request, status int, f fram
 	_, _ = w.Write(out.Bytes()) // a browser that went away asks again
 }
 
-// fail shows why a page cannot be shown, or an order was refused.
+// fail writes an error page, with the HTTP status that fits err.
 func (p *panel) fail(w http.ResponseWriter, r *http.Request, err error) {
 	p.refusal(w, r, errorOf(err).Status(), errorOf(err))
 }
@@ -225,7 +225,7 @@ func (p *panel) refusal(w http.ResponseWriter, r *http.Request, status int, why 
 	p.write(w, r, status, v.frame(one, p.parts.all(v.now, v.partsOf(one)), body.String()))
 }
 
-// missingProduct says why the product of the page cannot be shown. It is nil when it can, or when the page is about none.
+// missingProduct returns an error if the URL names a product that is unknown or hidden from the user.
 func (v *visit) missingProduct() error {
 	name := v.PathValue("product")
 	switch _, known := v.product(); {

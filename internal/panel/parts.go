@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// part is an element of a page that changes by itself.
+// part is an HTML element of a page that the server sends again whenever its data changes.
 type part struct {
 	// id is that of the element.
 	id string
@@ -20,14 +20,14 @@ type part struct {
 	view func() any
 }
 
-// piece is a part as it looks.
+// piece is the HTML of a live part, with the number of the snapshot at which it last changed.
 type piece struct {
 	id, template, html string
 	// changed is the snapshot since which it looks like this.
 	changed uint64
 }
 
-// rendered has each part as it looked last, for all pages together.
+// rendered caches the latest HTML of each live part, for all pages together.
 type rendered struct {
 	mu    sync.Mutex
 	known map[partKey]*cached
@@ -51,7 +51,7 @@ const (
 
 func newRendered() *rendered { return &rendered{known: map[partKey]*cached{}} }
 
-// all renders those parts that changed since they were looked at last.
+// all returns the HTML of the parts. It renders only those whose data has changed.
 func (r *rendered) all(now *snapshot, parts []part) []piece {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -99,7 +99,7 @@ func (r *rendered) sweep(number uint64) {
 	}
 }
 
-// idOf is an element's id for a name that may hold anything.
+// idOf returns a valid HTML ID for a name that may contain any character.
 func idOf(kind, name string) string {
 	sum := sha256.Sum256([]byte(name))
 	return kind + "-" + hex.EncodeToString(sum[:6])

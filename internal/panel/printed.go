@@ -7,14 +7,14 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-// printed has the sentences that a product's page has printed so far, from the top. The summary, the verdict, the rules and the
-// servers' states each tell the same fault, and the page keeps the first.
+// printed records the sentences that a product's page has shown so far. The summary, the verdict, the rules and the servers' states
+// describe the same fault, and the page keeps only the first.
 type printed struct {
 	sentences []string
 	servers   []api.Server
 }
 
-// has says that one sentence above has all these parts, whatever their capitals and full stops.
+// has reports whether one sentence already shown contains all these parts, ignoring case and trailing full stops.
 func (p *printed) has(parts ...string) bool {
 	return slices.ContainsFunc(p.sentences, func(above string) bool {
 		return !slices.ContainsFunc(parts, func(part string) bool {
@@ -23,7 +23,7 @@ func (p *printed) has(parts ...string) bool {
 	})
 }
 
-// once returns the sentence, or nothing if it stands above. A replication error that stands above is not quoted again.
+// once records and returns the sentence, or returns "" if it was already shown. A replication error is not quoted twice.
 func (p *printed) once(sentence string) string {
 	if p.has(sentence) {
 		return ""
@@ -43,7 +43,7 @@ func (p *printed) once(sentence string) string {
 	return short
 }
 
-// onceOf is once for a detail that does not name its server. Another server may have the same detail.
+// onceOf records and returns a detail about a server, or returns "" if it was already shown for the same server.
 func (p *printed) onceOf(server, detail string) string {
 	if p.has(server, detail) {
 		return ""

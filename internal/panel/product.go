@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// productView is the text of a product's page, in which each fact stands once.
+// productView is the data of a product's page, with repeated sentences removed.
 type productView struct {
 	verdict verdictView
 	plan    planView
@@ -25,7 +25,7 @@ type productView struct {
 	printed *printed
 }
 
-// verdictView is the head of a product's page: what is the matter and what comes of it.
+// verdictView is the data at the top of a product's page: its state, the cause, and what happens next.
 type verdictView struct {
 	Name, Mode string
 	judgement
@@ -38,10 +38,10 @@ type verdictView struct {
 	Scheduled *journal.Scheduled
 }
 
-// advice is something that is the matter, and what a person does about it.
+// advice is a problem, with what the operator should do about it.
 type advice struct{ What, Do string }
 
-// chainView is the chain as a picture and as a table.
+// chainView is the data of a replication chain's diagram and server table.
 type chainView struct {
 	Chain   drawing
 	Servers []serverRow
@@ -165,7 +165,7 @@ func cautions(p api.Product) []string {
 	return out
 }
 
-// why is what the explanation of a product depends on. The page asks for it again when this is another.
+// why holds the values that a product's explanation depends on. The browser reloads the explanation when they change.
 type why struct {
 	Address, Rule, Server, Mode string
 	Plan                        uint64
@@ -179,10 +179,10 @@ func whyOf(p product) why {
 	return out
 }
 
-// explained is how long the servers may take to be examined for a page.
+// explained limits the API request that probes the servers for the explanation page.
 const explained = 5 * time.Second
 
-// explanation is what Client.Explain says, in the order in which people ask.
+// explanation is the data of the page that explains a product's verdict: matching rules, planned steps and probe results.
 type explanation struct {
 	api.Explanation
 	// Alone says that it is a page of its own, and not within that of its product.
@@ -194,7 +194,7 @@ type explanation struct {
 	Seen     seen
 }
 
-// seen is what each watcher sees of each server.
+// seen is the table of each watcher's latest probe result for each server.
 type seen struct {
 	Watchers []string
 	Rows     []seenRow

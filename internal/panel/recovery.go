@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
-// recovery is one plan from its cause to its end, with what came after it.
+// recovery is the data of a plan's page, for example a failover's: its cause, its steps, its result and the events after it.
 type recovery struct {
 	journal.Entry
 	Title, Class, Result, By string
@@ -29,7 +29,7 @@ type recovery struct {
 	Answers *answers
 }
 
-// recoveryStep is a step that is over.
+// recoveryStep is a finished step in the timeline of a plan's page.
 type recoveryStep struct {
 	promote.Note
 	// After is when it ended, in milliseconds since the plan began.
@@ -38,10 +38,10 @@ type recoveryStep struct {
 	Meaning string
 }
 
-// laterWithin is for how long after a recovery the history belongs to it.
+// laterWithin is how long after a plan's end history entries are still listed on the plan's page.
 const laterWithin = 10 * time.Minute
 
-// openPlan is the plan of the page while it runs.
+// openPlan returns the product that is running the plan named in the URL, and false if that plan is not running.
 func (v *visit) openPlan() (product, bool) {
 	id, _ := strconv.ParseUint(v.PathValue("plan"), 10, 64) // no plan has the number 0
 	for _, p := range v.sees() {
@@ -52,8 +52,8 @@ func (v *visit) openPlan() (product, bool) {
 	return product{}, false
 }
 
-// presentParts keep the answers about the present up to date on the page of a plan that has ended, for as long as its product's
-// summary tells of it.
+// presentParts returns the live parts of a finished plan's page: whether writes work, and what to do. They exist for as long as the
+// product's summary lists the plan.
 func presentParts(v *visit) (parts []part) {
 	id, _ := strconv.ParseUint(v.PathValue("plan"), 10, 64) // no plan has the number 0
 	for _, p := range v.sees() {
@@ -69,7 +69,7 @@ func presentParts(v *visit) (parts []part) {
 	return parts
 }
 
-// recoveryParts are other ones once the plan has ended. The page is then loaded again.
+// recoveryParts returns the live parts of a plan's page. The set changes when the plan ends, which makes the browser reload the page.
 func recoveryParts(v *visit) []part {
 	p, runs := v.openPlan()
 	if !runs {

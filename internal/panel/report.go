@@ -14,14 +14,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// postMortem is a plan that has ended, with its four answers as of Written.
+// postMortem is the data of the report on a finished plan, with its summary as of Written.
 type postMortem struct {
 	recovery
 	Answers []summary.Line
 	Written time.Time
 }
 
-// reportText is a post-mortem to go on with, as Markdown.
+// reportText is the Markdown draft of a post-mortem, which the operator completes.
 var reportText = template.Must(template.New("report").
 	Funcs(template.FuncMap{"took": console.Took, "clock": topology.Clock, "cell": markdownCell, "plain": console.PlainStep}).Parse(
 	`# {{.Product}}: {{.Title}}
@@ -71,12 +71,12 @@ Whether writes work and what to do is as of {{clock .Written}}.
 ## What we change
 `))
 
-// markdownCell keeps a text in its cell of a table.
+// markdownCell escapes text for use in a cell of a Markdown table.
 func markdownCell(text string) string {
 	return strings.NewReplacer("\\", "\\\\", "|", "\\|", "\n", " ", "\r", " ", "<", "&lt;", "`", "\\`").Replace(text)
 }
 
-// report answers with the post-mortem of a plan.
+// report serves the post-mortem of a finished plan as a Markdown download.
 func (p *panel) report(w http.ResponseWriter, r *http.Request) {
 	v := p.visit(r, p.hub.look(r.Context(), recent))
 	view, err := recoveryView(v)

@@ -26,7 +26,7 @@ func serverURL(product, server string) string {
 	return productURL(product, "servers", url.PathEscape(server))
 }
 
-// server is the one that the page is about, if there is one and the person may see it.
+// server returns the product and the server that the URL names, if they exist and the user may see them.
 func (v *visit) server() (product, api.Server, bool) {
 	p, _ := v.product()
 	at := slices.IndexFunc(p.Servers, func(s api.Server) bool { return s.Name == v.PathValue("server") })
@@ -63,7 +63,7 @@ func serverParts(v *visit) []part {
 	}
 }
 
-// serverHead is what the status says of a server, so it is there whichever release leads.
+// serverHead is the data at the top of a server's page. It uses only the status, so it works with a leader of any release.
 type serverHead struct {
 	Product, Name, Addr, Seat, Zone, ZoneClass string
 	State                                      serverState
@@ -91,7 +91,7 @@ func serverHeadOf(p product, s api.Server, zones []string) serverHead {
 	return out
 }
 
-// serverNotice says that the details are missing or old, and how old. since is the age of the watchers' answer in milliseconds.
+// serverNotice returns a notice if a server's details are missing or old, else "". since is the API response's age in milliseconds.
 func serverNotice(s api.Server, probe *api.Probe, problem string, since int64) string {
 	switch {
 	case problem != "":
@@ -106,7 +106,7 @@ func serverNotice(s api.Server, probe *api.Probe, problem string, since int64) s
 	return ""
 }
 
-// serverGraphs leaves out the lag of a master that was no replica in the last hour.
+// serverGraphs builds a server's lag and commit graphs. It omits the lag of a master that was no replica in the last hour.
 func serverGraphs(s api.Server, t api.Trends, promotions []topology.Promotion, now time.Time, problem string) graphsView {
 	out := graphsOf(t, "Replication lag", "Commits", problem).marked(promotions, now)
 	out.Problem = "" // the notice has it
@@ -116,7 +116,7 @@ func serverGraphs(s api.Server, t api.Trends, promotions []topology.Promotion, n
 	return out
 }
 
-// unmetOf does not quote the error that stands at the top of the page.
+// unmetOf returns the unmet requirements without the error text that the top of the server's page already shows.
 func unmetOf(s api.Server, unmet []api.UnmetRequirement) []api.UnmetRequirement {
 	unmet = slices.Clone(unmet)
 	for i, u := range unmet {
@@ -125,7 +125,7 @@ func unmetOf(s api.Server, unmet []api.UnmetRequirement) []api.UnmetRequirement 
 	return unmet
 }
 
-// replicationView is a server's place in the chain.
+// replicationView is the data of the replication section of a server's page: source, replicas, threads and semi-sync.
 type replicationView struct {
 	Product string
 	// Source is the server that Link leads to, empty when that is outside the chain. Replicas are those that should follow this one.
@@ -136,7 +136,7 @@ type replicationView struct {
 	Current  bool
 }
 
-// linkView is a replication link. Silence and Delay are empty unless they are worth a word.
+// linkView is the data of a replica's connection to its source. Silence and Delay are empty unless they are significant.
 type linkView struct {
 	SourceAddr, Silence, Delay string
 	Threads                    []threadView
@@ -144,7 +144,7 @@ type linkView struct {
 
 type threadView struct{ Name, Class, Word, Error string }
 
-// notableSilence is the time from which the page says that a replica has not heard its source.
+// notableSilence is how long a replica must have received nothing from its source before the page mentions it.
 const notableSilence = 3 * time.Second
 
 func replicationOf(p product, s api.Server, probe *api.Probe, current bool) *replicationView {
@@ -213,7 +213,7 @@ func semiSyncOf(s api.Server, probe *api.Probe) string {
 	return "Off."
 }
 
-// gtidsView has the sets of a server apart from the rest, because they change with each commit.
+// gtidsView holds a server's GTID sets. They are a separate live part, because they change with each commit.
 type gtidsView struct{ Executed, Unapplied, Purged string }
 
 func gtidsOf(probe *api.Probe) *gtidsView {
@@ -237,7 +237,7 @@ func settingsOf(probe *api.Probe) *settingsView {
 		Variables: probe.Settings}
 }
 
-// sessionsView is the long statements and transactions of a server.
+// sessionsView is the data of the list of a server's long-running statements and transactions.
 type sessionsView struct {
 	api.ActivityReading
 	// Age is that of the reading, empty when it is current. Read is false when there is none.
@@ -260,12 +260,12 @@ func sessionsOf(a api.ActivityReading, answered, current bool, since int64) *ses
 	return out
 }
 
-// serverOrderTitles are the titles of the orders on a server's page. %s is the server.
+// serverOrderTitles maps each kind of request to its button's title on a server's page. %s is the server.
 var serverOrderTitles = map[string]string{"switchover": "Switch over to %s", "failover": "Fail over to %s", "rebuild": "Rebuild %s",
 	"dead": "Declare %s dead", "maintenance": "Start maintenance of %s", "end-maintenance": "End maintenance of %s",
 	"raise": "Make %s the candidate"}
 
-// serverButtons are the orders that the person may give and that fit this server now. Those of the master move its writes away.
+// serverButtons returns the requests that the user may make for this server now. For the master, they promote another server.
 func serverButtons(v *visit, p product, s api.Server) (out []button) {
 	for _, o := range orders {
 		if o.servers == nil || !v.person.May(o.role, p.Name) || o.against(p) != "" {

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// readings are what pages show beside the snapshot. All who look at the same server or product share one request, and no open
+// readings caches the API responses that pages need beside the status. All viewers of a server or product share one request, and no open
 // page waits for it.
 type readings struct {
 	details *memo.Cache[api.ServerDetails]
@@ -42,8 +42,8 @@ func (v *visit) trendsOf(product string) memo.Reading[api.Trends] {
 	})
 }
 
-// promotionsOf returns the promotions for a product's graphs, the oldest first. The status has the latest one at once, and the
-// history those before it.
+// promotionsOf returns the promotions to mark in a product's graphs, oldest first. The latest comes from the status, so it shows at
+// once; earlier ones come from the history.
 func (v *visit) promotionsOf(p product) []topology.Promotion {
 	if p.Last == nil || v.now.at.Sub(p.Last.At) > time.Hour { // no graph is longer
 		return nil
@@ -62,10 +62,10 @@ func (v *visit) promotionsOf(p product) []topology.Promotion {
 	return append(slices.Clip(earlier.Value), *p.Last)
 }
 
-// readingTooOld is the age from which a reading is not shown as the present.
+// readingTooOld is the age at which a cached API response is no longer shown as current.
 const readingTooOld = 5 * time.Second
 
-// whyNotCurrent says why a reading does not show the present, and is empty when it does. what names its content.
+// whyNotCurrent explains why a cached API response is missing or old, and returns "" if it is current. what names its content.
 func whyNotCurrent[V any](r memo.Reading[V], what string) string {
 	switch {
 	case r.Err != nil && errorOf(r.Err).Code == api.Refused: // the client's word for a route that a watcher does not know

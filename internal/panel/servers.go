@@ -50,7 +50,7 @@ func memberState(w api.Watcher, presence api.Presence) serverState {
 	return serverState{Class: "up", Word: "follows"}
 }
 
-// watchersPage is what each watcher said of the others when the page was loaded.
+// watchersPage is the data of the watchers page: each watcher's own view of the others at the time of loading.
 type watchersPage struct {
 	At   time.Time
 	Rows []watcherRow
@@ -87,7 +87,7 @@ func watchersView(v *visit) (any, error) {
 	return page, nil
 }
 
-// followersPage are the web servers, the worst first.
+// followersPage is the data of the page that lists the web servers (followers), the worst first.
 type followersPage struct {
 	api.Followers
 	Behind, All int

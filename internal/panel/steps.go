@@ -5,7 +5,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// planView is an open plan.
+// planView is the data of a running plan's progress display.
 type planView struct {
 	// Open is false when there is none.
 	Open           bool
@@ -42,7 +42,7 @@ func planOf(open *promote.Progress, waiting string, underway bool) planView {
 	return out
 }
 
-// stepsOf are the steps of a plan, and how far each is.
+// stepsOf returns the steps of a plan, each with its state: done, skipped, running or pending.
 func stepsOf(p promote.Progress) []step {
 	var out []step
 	done := p.Notes // of all steps that are over, those that are taken back later included

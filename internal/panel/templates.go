@@ -18,7 +18,7 @@ import (
 //go:embed templates
 var templateFiles embed.FS
 
-// templates are all templates. Each may use any other by its name.
+// templates holds all parsed HTML templates. Each may use any other by its name.
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"asset":       asset,
 	"took":        console.Took,
@@ -41,16 +41,16 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"choice":      func(name, label, chosen string, choices []string) choice { return choice{name, label, chosen, choices} },
 }).ParseFS(templateFiles, "templates/*.html"))
 
-// choice is a field with the words that may be chosen.
+// choice is the data of an HTML select element.
 type choice struct {
 	Name, Label, Chosen string
 	Choices             []string
 }
 
-// command is a command within a sentence, as the API's sentences quote it.
+// command matches a failoverd command in double quotes, as the API's messages contain them.
 var command = regexp.MustCompile(`"(failoverd [^"]+)"`)
 
-// text is a sentence in which commands look like commands.
+// text escapes a sentence for HTML, and wraps each quoted failoverd command in <code>.
 func text(sentence string) template.HTML {
 	var out strings.Builder
 	at := 0
@@ -61,7 +61,7 @@ func text(sentence string) template.HTML {
 	return template.HTML(out.String() + template.HTMLEscapeString(sentence[at:]))
 }
 
-// capital makes a sentence of what stands behind a colon elsewhere.
+// capital upper-cases the first letter of a sentence, unless the sentence begins with a name such as db1 or failoverd.
 func capital(sentence string) string {
 	if first, rest, _ := strings.Cut(sentence, " "); strings.ContainsAny(first, "0123456789-./_") && rest != "" {
 		return sentence // a name is written as it is
@@ -73,7 +73,7 @@ func capital(sentence string) string {
 	return string(unicode.ToUpper(first)) + sentence[size:]
 }
 
-// sentence begins with a capital and ends with a stop.
+// sentence capitalizes s, and ends it with a full stop.
 func sentence(s string) string {
 	if s = capital(strings.TrimSpace(s)); s == "" || strings.HasSuffix(s, ".") {
 		return s
@@ -81,12 +81,12 @@ func sentence(s string) string {
 	return s + "."
 }
 
-// productURL is the address of a page about a product, whose name may hold anything.
+// productURL returns the URL of a product's page, or of a page below it. It escapes the product's name.
 func productURL(name string, page ...string) string {
 	return "/products/" + url.PathEscape(name) + strings.Join(append([]string{""}, page...), "/")
 }
 
-// count is a number with the word for it.
+// count formats n with the singular or the plural noun, such as "2 snapshots".
 func count[N int | int64](n N, one, many string) string {
 	if n == 1 {
 		return "1 " + one
@@ -94,7 +94,7 @@ func count[N int | int64](n N, one, many string) string {
 	return number(int64(n)) + " " + many
 }
 
-// minutes is an age on a page that is sent once a minute.
+// minutes formats an age without seconds, so that the text changes at most once a minute.
 func minutes(ms int64) string {
 	switch {
 	case ms < 0 || ms >= 120_000:
@@ -105,7 +105,7 @@ func minutes(ms int64) string {
 	return "1 min"
 }
 
-// number writes thousands apart.
+// number formats n with a narrow space as the thousands separator.
 func number(n int64) string {
 	digits := strconv.FormatInt(n, 10)
 	for i := len(digits) - 3; i > 0 && digits[i-1] != '-'; i -= 3 {

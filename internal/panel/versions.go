@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// versionsPage compares two versions of the published config.
+// versionsPage is the data of the page that compares two versions of the published config.
 type versionsPage struct {
 	Versions []publish.Version
 	// From and To are the versions that are compared; 0 when there is only one.
@@ -29,7 +29,7 @@ type versionsPage struct {
 	Further []api.ConfigStore
 }
 
-// productChange is what differs in a product.
+// productChange lists the fields of one product that differ between two versions of the published config.
 type productChange struct {
 	Product string
 	Fields  []fieldChange
@@ -84,7 +84,7 @@ func versionsView(v *visit) (any, error) {
 	return page, nil
 }
 
-// changesOf are the differences between two documents, by product.
+// changesOf returns the differences between two versions of the published config, by product.
 func changesOf(before, after publish.Document) []productChange {
 	names := map[string]bool{}
 	for name := range before.Products {
@@ -116,7 +116,7 @@ func changesOf(before, after publish.Document) []productChange {
 	return out
 }
 
-// fieldsOf are the parts of a product in the order of their weight, as texts.
+// fieldsOf returns the fields of a published product as texts (in After), the most important first.
 func fieldsOf(p publish.Product) []fieldChange {
 	addr := func(s *publish.Server) string {
 		if s == nil {

@@ -29,7 +29,7 @@ func readTime(typed string) (time.Time, error) {
 	return time.Time{}, api.Errorf(api.BadRequest, "%q is not a time such as 2026-12-24 03:00. Nothing was changed.", typed)
 }
 
-// When says when the order will run, as its button does.
+// When returns the text of the submit button that says when the request will run, such as "now".
 func (a instruction) When() string {
 	switch at, err := readTime(a.Time); {
 	case err != nil:
@@ -41,8 +41,8 @@ func (a instruction) When() string {
 	}
 }
 
-// asPressed refuses an order whose button named another time than its field. Without JavaScript the button lags behind what is
-// typed. The form comes back with the right button.
+// asPressed returns an error if the pressed button showed another time than the time field. Without JavaScript the button lags behind
+// what is typed. The form is then shown again with the right button.
 func (a instruction) asPressed(said string) error {
 	if said == "" || said == a.When() {
 		return nil

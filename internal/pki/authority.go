@@ -30,8 +30,8 @@ const (
 	caValidity   = 10 * 365 * 24 * time.Hour
 	leafValidity = 365 * 24 * time.Hour
 
-	// backdate is how far before now a certificate starts to be valid. The clocks of two machines may
-	// differ by hours, and a new certificate must not be refused for that.
+	// backdate is how long before its creation a certificate becomes valid. Clocks may differ by hours, and a new certificate must not be
+	// rejected for that.
 	backdate = 24 * time.Hour
 
 	keyMode  fs.FileMode = 0o600
@@ -45,7 +45,7 @@ func CreateCA(certPath, keyPath string) error {
 	return createAuthority(certPath, keyPath, pkix.Name{CommonName: "failoverd CA"}, nil, nil)
 }
 
-// createAuthority makes a CA below root, or a root itself if that is nil. Below a root one more CA may follow, the issuer.
+// createAuthority creates a CA signed by root, or a root CA if root is nil. A root may sign one level of intermediate CA: the Issuer.
 func createAuthority(certPath, keyPath string, subject pkix.Name, root *x509.Certificate, rootKey *ecdsa.PrivateKey) error {
 	key, err := generateKey()
 	if err != nil {
@@ -65,7 +65,7 @@ func createAuthority(certPath, keyPath string, subject pkix.Name, root *x509.Cer
 	return writePair(certPath, keyPath, der, key, false)
 }
 
-// Request says what certificate to issue.
+// Request describes the certificate to issue: its role, owner, hosts and validity.
 type Request struct {
 	Role string // one of Roles
 	Name string // the subject's common name: what the logs and the audit trail call its owner
@@ -136,6 +136,7 @@ func sign(template *x509.Certificate, public crypto.PublicKey, ca *x509.Certific
 	return der, nil
 }
 
+// template returns the X.509 template for the request. It never expires later than ca.
 func (r Request) template(ca *x509.Certificate) *x509.Certificate {
 	validity := cmp.Or(r.Validity, leafValidity)
 	now := time.Now()
@@ -203,8 +204,7 @@ func loadAuthority(certPath, keyPath string) (*x509.Certificate, *ecdsa.PrivateK
 	return cert, key, nil
 }
 
-// writePair writes the key before the certificate: a key without a certificate is harmless, the other way
-// round looks complete and is not.
+// writePair writes a certificate and its key. The key goes first: a key alone is harmless, but a certificate alone looks complete.
 func writePair(certPath, keyPath string, der []byte, key *ecdsa.PrivateKey, replace bool) error {
 	keyPEM, err := encodeKey(key)
 	if err != nil {
@@ -235,8 +235,7 @@ func writePair(certPath, keyPath string, der []byte, key *ecdsa.PrivateKey, repl
 	return nil
 }
 
-// createFile makes the whole file appear at once under its name, or fails when the name is taken: link(2)
-// never replaces, and the content is on disk before the name is.
+// createFile creates a file atomically, and fails if it exists: link(2) never replaces, and the content is on disk before the name is.
 func createFile(path string, content []byte, mode fs.FileMode) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
-// ForBrowser writes a certificate with its key and its authority into one file that browsers import (PKCS #12). The
-// password is made anew for it.
+// ForBrowser writes a certificate, its key and its CA to a PKCS #12 file that browsers can import. It returns the file's new random
+// password.
 func ForBrowser(caPath, certPath, keyPath, path string) (password string, err error) {
 	authority, err := readCertificate(caPath)
 	if err != nil {

@@ -35,7 +35,7 @@ func Inspect(certPath string) (Certificate, error) {
 	return certificateOf(cert), nil
 }
 
-// Authorities returns Identity.Authority for each CA in a file.
+// Authorities returns the KeyID of each CA certificate in a file, as in Identity.Authority.
 func Authorities(caPath string) ([]string, error) {
 	all, err := readChain(caPath)
 	var keys []string
@@ -64,7 +64,7 @@ func certificateOf(cert *x509.Certificate) Certificate {
 	return c
 }
 
-// unitOf returns the organizational unit if there is exactly one.
+// unitOf returns the OU of a subject or issuer, or "" unless there is exactly one.
 func unitOf(name pkix.Name) string {
 	if len(name.OrganizationalUnit) != 1 {
 		return ""
@@ -72,7 +72,7 @@ func unitOf(name pkix.Name) string {
 	return name.OrganizationalUnit[0]
 }
 
-// verify checks that the first certificate leads to one of the roots, through the others.
+// verify checks that chain[0] is signed by one of the roots, with the rest of chain as intermediates.
 func verify(chain []*x509.Certificate, roots *x509.CertPool) error {
 	between := x509.NewCertPool()
 	for _, cert := range chain[1:] {
@@ -90,7 +90,7 @@ func readCertificate(path string) (*x509.Certificate, error) {
 	return chain[0], nil
 }
 
-// readChain returns the certificates of a file, at least one.
+// readChain returns all certificates of a PEM file. A file without one is an error.
 func readChain(path string) ([]*x509.Certificate, error) {
 	content, err := textfile.Read(path)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Identity is what a verified certificate says about its owner. The zero value is nobody.
+// Identity is the role, name and scope of a verified certificate's owner. The zero value is an unauthenticated peer.
 type Identity struct {
 	Role, Name string
 	// Products are those that the certificate is bound to. Without any it is valid for all.
@@ -30,8 +30,8 @@ type Identity struct {
 	Authority string
 }
 
-// Identify returns who is at the other end of a connection. That is nobody for a nil state (a plaintext request), without a
-// certificate that our authority signed, and for a certificate without exactly one known role.
+// Identify returns the identity of a TLS peer. It returns the zero Identity for a nil state (a plaintext request), without a certificate
+// that our CA signed, and for a certificate without exactly one known role.
 func Identify(cs *tls.ConnectionState) Identity {
 	// Only VerifiedChains proves anything: PeerCertificates is also filled when nothing was verified.
 	if cs == nil || len(cs.VerifiedChains) == 0 {
@@ -56,7 +56,7 @@ func (i Identity) Covers(product string) bool {
 	return len(i.Products) == 0 || slices.Contains(i.Products, product)
 }
 
-// KeyID returns the SHA-256 of a public key in PKIX form, in hexadecimal. It is empty for what is not a public key.
+// KeyID returns the SHA-256 of a public key in PKIX form, in hexadecimal. It returns "" if public is not a public key.
 func KeyID(public crypto.PublicKey) string {
 	der, err := x509.MarshalPKIXPublicKey(public)
 	if err != nil {
@@ -76,6 +76,7 @@ const (
 	sinceURN   = "failoverd:since:"
 )
 
+// urn builds the URI that stores a product name or a time among a certificate's subject alternative names.
 func urn(kind, value string) *url.URL {
 	return &url.URL{Scheme: "urn", Opaque: kind + url.PathEscape(value)}
 }

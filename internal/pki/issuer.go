@@ -18,10 +18,10 @@ type Issuer struct {
 	key  *ecdsa.PrivateKey
 }
 
-// ErrNoIntermediate says that a CA may not sign an intermediate, as those that were made before 0.3.0.
+// ErrNoIntermediate means that the CA may not sign an intermediate CA. That holds for CAs created before 0.3.0.
 var ErrNoIntermediate = errors.New("this CA may not sign an issuer (its path length is 0)")
 
-// CreateIssuer makes an issuer that is valid as long as the root. It refuses to replace a file that is there (errors.Is fs.ErrExist).
+// CreateIssuer creates the intermediate CA, valid as long as the root. It never replaces an existing file (errors.Is fs.ErrExist).
 func CreateIssuer(caCertPath, caKeyPath, certPath, keyPath string) error {
 	root, rootKey, err := loadAuthority(caCertPath, caKeyPath)
 	if err != nil {

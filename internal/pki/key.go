@@ -19,7 +19,7 @@ func NewKey() ([]byte, error) {
 	return encodeKey(key)
 }
 
-// ParseKey reads what NewKey returned.
+// ParseKey parses an ECDSA private key in PKCS #8 PEM form, as NewKey returns it.
 func ParseKey(keyPEM []byte) (*ecdsa.PrivateKey, error) {
 	block, _ := pem.Decode(keyPEM)
 	if block == nil || block.Type != "PRIVATE KEY" {

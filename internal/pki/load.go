@@ -13,8 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
-// LoadTLS reads an authority, a certificate and its key, and returns the two halves of mutual TLS 1.3: a server that
-// asks every client for a certificate of that authority, and a client that shows ours.
+// LoadTLS reads a CA, a certificate and its key, and returns the server and client configs for mutual TLS 1.3. The server requires a
+// client certificate from that CA, and the client presents ours.
 //
 // The certificate and key are read again whenever the files change, so renewing needs no restart. As long as the new
 // pair is incomplete or wrong, the old one stays in use until it expires. The authority is read once: to move to a new
@@ -58,7 +58,7 @@ func LoadTLS(caPath, certPath, keyPath string) (server, client *tls.Config, err 
 	return server, client, nil
 }
 
-// pair is a certificate and its key, kept in step with their files.
+// pair is a certificate and its key that are reloaded when their files change.
 type pair struct {
 	certPath, keyPath string
 
@@ -67,14 +67,14 @@ type pair struct {
 	seen    [2]fileVersion // what current was read from
 }
 
-// fileVersion tells two contents of one path apart without reading them.
+// fileVersion is a file's mtime and size, which detect a change without reading the file.
 type fileVersion struct {
 	modified time.Time
 	bytes    int64
 }
 
-// get is called at every handshake. Two stat calls are cheap compared with the handshake's own work, and need no
-// watching goroutine.
+// get returns the certificate, and reloads it if its files have changed. It runs at every handshake: two stat calls are cheap in
+// comparison, and need no background goroutine.
 func (p *pair) get() (*tls.Certificate, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -97,6 +97,7 @@ func (p *pair) get() (*tls.Certificate, error) {
 	return p.current, nil
 }
 
+// versions returns the mtime and size of the certificate and the key. It fails if all users can access the key.
 func (p *pair) versions() (v [2]fileVersion, err error) {
 	for i, path := range []string{p.certPath, p.keyPath} {
 		info, err := os.Stat(path)
@@ -132,6 +133,7 @@ func (p *pair) read() (*tls.Certificate, error) {
 	return &cert, nil
 }
 
+// expiry returns an error with advice if the certificate has expired or is not valid yet.
 func expiry(path string, cert *x509.Certificate, now time.Time) error {
 	switch {
 	case now.After(cert.NotAfter) && certificateOf(cert).Issued:
@@ -163,6 +165,7 @@ func loadPool(caPath string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
+// fileError adds advice to the error for a missing certificate or key file.
 func fileError(path string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s: %w; issue it with `failoverd tls cert` (after `failoverd tls ca`)", path, fs.ErrNotExist)

@@ -15,11 +15,11 @@ import (
 	"strings"
 )
 
-// mysqlUnit marks the certificate of a MySQL server. It is no role, and gives no access.
+// mysqlUnit is the organizational unit of a MySQL server's certificate. It is not a role, and gives no access.
 const mysqlUnit = "mysql"
 
-// NewMySQLKey returns a new key for a MySQL server's certificate, and its public part in PKIX form. It is RSA, as the one that mysqld
-// makes: servers and clients may be limited to the ciphers that work with that.
+// NewMySQLKey returns a new key for a MySQL server's certificate, and its public part in PKIX form. It is RSA like mysqld's own, because
+// servers and clients may be limited to RSA ciphers.
 func NewMySQLKey() (keyPEM, public []byte, err error) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
@@ -42,7 +42,8 @@ func (i *Issuer) SignMySQL(public crypto.PublicKey, name, address string) (chain
 	return i.chain(template, public)
 }
 
-// refuseMySQL keeps a MySQL server from posing as the watcher of its host.
+// refuseMySQL fails a handshake whose peer presents a MySQL server's certificate, so that a MySQL server cannot pose as its host's
+// watcher.
 func refuseMySQL(cs tls.ConnectionState) error {
 	if len(cs.PeerCertificates) > 0 && unitOf(cs.PeerCertificates[0].Subject) == mysqlUnit {
 		return errors.New("the other end has the certificate of a MySQL server")
@@ -80,17 +81,17 @@ func (i *Issuer) LoginKeys(product string) (private, public []byte, err error) {
 	return encodeRSA(key), pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}), errors.Join(err, key.Validate())
 }
 
-// Maker says who has made the certificate of a MySQL server.
+// Maker says who created a MySQL server's certificate: an operator, mysqld or failoverd.
 type Maker int
 
-// The makers.
+// The origins of a MySQL server's certificate.
 const (
 	ByPerson Maker = iota
 	ByMySQL
 	ByFailoverd
 )
 
-// MakerOf returns who has made the certificate in a file. What cannot be read is a person's.
+// MakerOf returns who created the MySQL server certificate in a file. An unreadable file counts as ByPerson.
 func MakerOf(path string) Maker {
 	switch cert, err := readCertificate(path); {
 	case err != nil:
@@ -102,7 +103,7 @@ func MakerOf(path string) Maker {
 	return ByPerson
 }
 
-// Bundle returns each CA that one of the PEM texts has, once.
+// Bundle returns the CA certificates in the PEM texts as one PEM bundle, without duplicates.
 func Bundle(texts ...[]byte) (bundle []byte) {
 	all, _ := parseChain(slices.Concat(texts...)) // without any the bundle is empty
 	for at, cert := range all {

@@ -14,9 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
-// Renewal replaces old certificates by new ones. Role, name, hosts, products and key of each stay, so only one file
-// changes, atomically. A process that reads a certificate and its key meanwhile gets a matching pair, and no private key has to
-// be sent anywhere.
+// Renewal has the settings for renewing certificates. Role, name, hosts, products and key are kept, so only the certificate file changes,
+// atomically. A concurrent reader gets a matching pair, and no private key has to be sent anywhere.
 type Renewal struct {
 	CACert, CAKey string // the authority that signs
 
@@ -31,10 +30,10 @@ type Renewal struct {
 	Validity time.Duration
 }
 
-// Pair names the files of a certificate and its key. The key need not be there.
+// Pair is the paths of a certificate and its key. The key file may be missing.
 type Pair struct{ Cert, Key string }
 
-// Renew renews all of them, or says what is wrong with one and changes nothing.
+// Renew renews all the certificates. If one is invalid, it returns the reason and changes nothing.
 func (r Renewal) Renew(pairs []Pair) error {
 	caCert, caKey, err := loadAuthority(r.CACert, r.CAKey)
 	if err != nil {
@@ -80,7 +79,7 @@ func (r Renewal) Renew(pairs []Pair) error {
 	return nil
 }
 
-// read returns the certificate, of which its key is one if that is there, and which of the authorities issued it.
+// read returns the certificate, and the one of authorities that issued it. It checks that the key matches, if the key file exists.
 func (p Pair) read(authorities []*x509.Certificate) (cert, issuer *x509.Certificate, err error) {
 	chain, err := readChain(p.Cert)
 	if err != nil {

@@ -16,11 +16,11 @@ const (
 	RoleGuard    = "guard"    // a database server: may ask what becomes of its own data before it starts
 )
 
-// RoleIssuer marks the certificate of the issuer. It gives no access.
+// RoleIssuer is the organizational unit of the intermediate CA's certificate. It gives no access.
 const RoleIssuer = "issuer"
 
-// boundOperatorUnit is the organizational unit of an operator who is bound to products. Watchers before 0.3.0 know of no products:
-// they refuse this unit, where they would take RoleOperator for an operator of everything.
+// boundOperatorUnit is the organizational unit of an operator who is limited to some products. Watchers before 0.3.0 ignore product
+// limits: they reject this unit, but would give RoleOperator access to everything.
 const boundOperatorUnit = "product-operator"
 
 // Roles lists every role.
@@ -28,17 +28,16 @@ var Roles = []string{RoleWatcher, RoleOperator, RoleViewer, RoleFollower, RoleDu
 
 func knownRole(role string) bool { return slices.Contains(Roles, role) }
 
-// IsPerson reports whether the role is one that only the root may give.
+// IsPerson reports whether the role is operator or viewer. Only the root CA may sign those.
 func IsPerson(role string) bool { return role == RoleOperator || role == RoleViewer }
 
-// Role returns the role of the other end of a connection; "" when Identify finds nobody.
+// Role returns the role in a TLS peer's verified certificate, or "" if there is none.
 func Role(cs *tls.ConnectionState) string { return Identify(cs).Role }
 
-// Subject returns the verified name of the other end, for logs and the audit trail; "" when there is none.
+// Subject returns the name in a TLS peer's verified certificate, for logs and the audit trail, or "" if there is none.
 func Subject(cs *tls.ConnectionState) string { return Identify(cs).Name }
 
-// RequireRole returns a copy of cfg whose handshake fails unless the other end has one of the roles. It works
-// for both ends: a watcher asks it of those that call and of those that it calls.
+// RequireRole returns a copy of cfg whose handshake fails unless the peer has one of the roles. It works for server and client configs.
 func RequireRole(cfg *tls.Config, roles ...string) *tls.Config {
 	restricted := cfg.Clone()
 	before := cfg.VerifyConnection

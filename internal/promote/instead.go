@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Instead says what to do when r is refused. It names another request only if that is accepted now, and is empty if there is nothing
-// to say. The reasons of a Refusal name no request, because a planner does not know whether another planner would refuse it.
+// Instead advises what to do when r is refused, or returns "". It names another request only if that would be accepted now. The
+// reasons of a Refusal name no request, because one planner does not know whether another would refuse.
 func (r Request) Instead(c topology.Case, open *Progress) string {
 	p := c.Digest()
 	for _, way := range r.alternatives(p) {
@@ -39,10 +39,10 @@ func (r Request) Advice(c topology.Case, open *Progress) string {
 	return strings.TrimSuffix(text+"; "+r.Instead(c, open), "; ")
 }
 
-// SetAloneAfter tells a person how to let the master of a chain of two commit without its replica.
+// SetAloneAfter tells an operator how to let the master of a chain of two commit without its replica.
 const SetAloneAfter = `add "aloneAfter: 10s" to the product's policy in the output of "failoverd inventory", and apply that file`
 
-// LacksAloneAfter says that the chain has two servers, and that its commits wait for as long as one of them is away.
+// LacksAloneAfter reports whether the chain has two servers, and its commits wait for as long as one of them is away.
 func LacksAloneAfter(chain topology.Chain) bool {
 	return len(chain.Servers) == 2 && chain.Policy.AloneAfter == 0
 }
@@ -77,7 +77,7 @@ func (r Request) alternatives(p *topology.Assessment) (ways []alternative) {
 	return ways
 }
 
-// newMaster lists the ways to another master, the gentlest first. to may be empty.
+// newMaster lists the requests that lead to a new master, the least disruptive first. to may be empty.
 func newMaster(p *topology.Assessment, to string) []alternative {
 	ways := []alternative{
 		{Request{Verb: VerbFailover, Server: to}, "%q promotes another server"},
@@ -92,7 +92,7 @@ func newMaster(p *topology.Assessment, to string) []alternative {
 	return append(ways, alternative{request: Request{Verb: VerbFailover, Server: to, AcceptLoss: true}})
 }
 
-// lossHelp names the dry run of an accepted failover that may lose writes.
+// lossHelp advises bringing the lost servers back, or a dry run of the failover that may lose writes.
 func lossHelp(c topology.Case, r Request) string {
 	back, them := c.Chain.Master(), "it"
 	if plan, _ := r.Plan(c, "", ""); plan.Loss != nil && len(plan.Loss.Absent) > 0 {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Outage is about how long no client could write: from the first commit that hung, or the master's last answer, until a promotion
-// had opened its target and attached an acker to it. It is 0 when the steps do not show it, as when either did not happen.
+// Outage estimates how long no client could write: from the first hung commit, or the master's last answer, until the new master was
+// writable and had an acker. It is 0 if the steps do not show both.
 func Outage(kind Kind, phases []Note, seen []Witness) time.Duration {
 	sum := StoppedBefore(seen)
 	began := kind == Failover || sum > 0
@@ -36,14 +36,14 @@ func Outage(kind Kind, phases []Note, seen []Witness) time.Duration {
 	return 0
 }
 
-// opensUnacked says that the plan opens a master whose commits need an acker, and arms none before.
+// opensUnacked reports whether the plan makes a new master writable before any acker is attached, so that its first commits wait.
 func (p Plan) opensUnacked() bool {
 	return p.Kind.Promotes() && p.After != nil && p.After.AcksAtMaster() > 0 &&
 		!slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Goal == Armed })
 }
 
-// StoppedBefore is how long writes had stopped when a plan was made, as a majority of its witnesses has it. A single watcher may
-// have been cut off from the master for much longer.
+// StoppedBefore returns how long writes had already stopped when a plan was made, according to a majority of the watchers. A single
+// watcher may have been cut off from the master for much longer.
 func StoppedBefore(seen []Witness) time.Duration {
 	if len(seen) == 0 {
 		return 0

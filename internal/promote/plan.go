@@ -32,7 +32,7 @@ const (
 	Maintain   Kind = "maintain"   // a server leaves rotation for a person's work
 )
 
-// Promotes says whether a plan of this kind changes the master.
+// Promotes reports whether a plan of this kind changes the master.
 func (k Kind) Promotes() bool { return k == Failover || k == Switchover }
 
 // Goal is the kind of a step: a state to reach, not a command. Goals are a wire
@@ -226,8 +226,7 @@ type Plan struct {
 	After *topology.Chain `json:"after,omitempty"`
 }
 
-// Disarms says that the plan takes the server its right to acknowledge before
-// anything else becomes of it.
+// Disarms reports whether the plan switches semi-sync off at the server before it changes the server's standing.
 func (p Plan) Disarms(server string) bool {
 	for _, s := range p.Steps {
 		if s.Goal == Standing && s.Server == server {
@@ -248,13 +247,13 @@ type Loss struct {
 	Absent []string `json:"absent,omitempty"`
 	// Restarted are the ackers that may have lost the end of their relay logs.
 	Restarted []string `json:"restarted,omitempty"`
-	// SeenAgo is how long ago the master was last looked at: what it acknowledged
+	// SeenAgo is how long ago the master was last probed: what it acknowledged
 	// since then is not below the mark.
 	SeenAgo topology.Duration `json:"seenAgo,omitempty"`
 	// Reasons are the sentences that were accepted with a rebuild: what is lost by it, or
 	// may be. Known is then what cannot be saved.
 	Reasons []string `json:"reasons,omitempty"`
-	// Store says that a copy from the object store would not lose some of it.
+	// Store says that a backup would not lose some of it.
 	Store bool `json:"store,omitempty"`
 }
 
@@ -270,7 +269,7 @@ type Progress struct {
 	Notes []Note `json:"notes"`
 }
 
-// Note is what came of one step.
+// Note is the result of one finished step.
 type Note struct {
 	Step string `json:"step"`
 	Text string `json:"text,omitempty"`
@@ -302,7 +301,7 @@ type Note struct {
 	Absent []string         `json:"absent,omitempty"`
 }
 
-// Steps are the steps that are being worked through.
+// Steps returns the plan's steps, or its undo steps while it is being undone.
 func (p Progress) Steps() []Step {
 	if p.Undoing {
 		return p.Plan.Undo
@@ -310,19 +309,19 @@ func (p Progress) Steps() []Step {
 	return p.Plan.Steps
 }
 
-// Finished says whether no step is left.
+// Finished reports whether no step is left.
 func (p Progress) Finished() bool { return p.Next >= len(p.Steps()) }
 
-// MayHaveOpened says whether the plan is at or past its point of no return.
+// MayHaveOpened reports whether the plan is at or past its point of no return.
 func (p Progress) MayHaveOpened() bool { return !p.Undoing && p.Next >= p.Plan.Commit }
 
-// Opened says whether the plan has promoted its target.
+// Opened reports whether the plan has promoted its target.
 func (p Progress) Opened() bool {
 	return p.Plan.Kind.Promotes() && !p.Undoing && p.Next > p.Plan.Commit
 }
 
-// HandsOver says whether the plan may have begun to take the writes from the present master, and has not promoted its
-// target yet: no server is the writer meanwhile.
+// HandsOver reports whether the plan may have begun to take the writes from the present master, and has not promoted its target
+// yet: no server is the writer meanwhile.
 func (p Progress) HandsOver() bool {
 	switch {
 	case !p.Plan.Kind.Promotes() || p.Opened():

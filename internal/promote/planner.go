@@ -15,8 +15,7 @@ type Refusal struct{ Reasons []string }
 // Error joins the reasons.
 func (r Refusal) Error() string { return strings.Join(r.Reasons, "; ") }
 
-// For makes the plan that a verdict asks for. It is pure. Verdicts that ask for
-// nothing, or for a person, have no plan: the result is nil.
+// For returns the plan that carries out a verdict, or nil if the verdict needs no action or needs an operator. It is pure.
 func For(c topology.Case, v topology.Verdict) *Plan {
 	if planners[v.Action] == nil {
 		return nil
@@ -66,6 +65,7 @@ var planners = map[topology.Action]func(*topology.Assessment, topology.Verdict) 
 	topology.Restore:    planRefill,
 }
 
+// planReopen plans making a read-only master writable again, after arming its ackers.
 func planReopen(p *topology.Assessment, v topology.Verdict) Plan {
 	plan := Plan{Kind: Reopen, Target: v.Server}
 	for _, acker := range p.Chain.Ackers {
@@ -81,6 +81,7 @@ func planReopen(p *topology.Assessment, v topology.Verdict) Plan {
 	return plan
 }
 
+// planProtect plans restoring a server's semi-sync or sync settings.
 func planProtect(p *topology.Assessment, v topology.Verdict) Plan {
 	if v.Rule == topology.RuleServerRelaxed {
 		return Plan{Kind: Protect, Steps: []Step{{Goal: Durable, Server: v.Server}}}
@@ -98,6 +99,7 @@ func planProtect(p *topology.Assessment, v topology.Verdict) Plan {
 	}}
 }
 
+// planMend plans a repair that changes no seat, such as of a replication link, a stopped applier or harmless errant GTIDs.
 func planMend(p *topology.Assessment, v topology.Verdict) Plan {
 	switch {
 	case v.Rule == topology.RuleServerStray:
@@ -131,6 +133,7 @@ func planMend(p *topology.Assessment, v topology.Verdict) Plan {
 	return plan
 }
 
+// planRejoin plans bringing a server back into rotation, or ending its maintenance.
 func planRejoin(p *topology.Assessment, v topology.Verdict) Plan {
 	if s, _ := p.Chain.Server(v.Server); s.Standing == topology.Maintenance {
 		return planReturn(v.Server)
@@ -142,9 +145,8 @@ func planRejoin(p *topology.Assessment, v topology.Verdict) Plan {
 	}}
 }
 
-// planQuarantine takes the server out of rotation and then its right to
-// acknowledge: what only it received could not be promoted. The readers hear of it
-// first, for a server whose disk hangs answers and cannot be disarmed.
+// planQuarantine takes the server out of rotation, then switches its semi-sync off: a write that only it received could not be promoted.
+// Readers are told first, because a server whose disk hangs answers but cannot be disarmed.
 func planQuarantine(p *topology.Assessment, v topology.Verdict) Plan {
 	plan := Plan{Kind: Quarantine}
 	if s, _ := p.Chain.Server(v.Server); s.Standing != topology.Quarantined {

@@ -9,12 +9,12 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// missedBefore is how much longer than the master a server must have been missed, so
-// that what the master acknowledged last is not at that server alone.
+// missedBefore is how much earlier than the master an acker must have been lost before it may be marked dead. Then the last
+// acknowledged writes cannot be on that acker alone.
 const missedBefore = topology.Duration(10 * time.Second)
 
-// ForDead plans what follows when a person says that a server's mysqld does not run and will not return with the right
-// to acknowledge: failoverd stops waiting for it. If it answers later, it rejoins after its GTIDs were checked.
+// ForDead plans "server mark-dead": the operator states that the server's mysqld is down and will not return as an acker, so failoverd
+// stops waiting for it. If it answers later, it rejoins after its GTIDs were checked.
 func ForDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)

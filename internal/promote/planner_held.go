@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// withDelaysBack adds the steps that put back each delay which a failover may lift: for the other survivors once the target is fed,
-// and for all of them when the plan is given up.
+// withDelaysBack adds steps that put back each SOURCE_DELAY that a failover may lift: at the other survivors once the target is fed, and
+// at all of them if the plan is aborted.
 func withDelaysBack(p *topology.Assessment, plan Plan) Plan {
 	for _, s := range p.Chain.Servers {
 		facts, _ := p.Facts(s.Name)
@@ -29,7 +29,7 @@ func delayStep(server string, delay topology.Duration) Step {
 	return Step{Goal: Delayed, Server: server, Need: int(delay.Std() / time.Second)}
 }
 
-// lifted goes behind the reason for a promotion: what a person has set up, and the promotion may have to end.
+// lifted returns warnings about operator settings that a promotion may override: delays, stopped applier threads and locks.
 func lifted(p *topology.Assessment, target string) (text string) {
 	for _, s := range p.Chain.Servers {
 		facts, _ := p.Facts(s.Name)
@@ -62,7 +62,7 @@ func lifted(p *topology.Assessment, target string) (text string) {
 	return text
 }
 
-// liftedToMove goes behind the reason for a plan that may move the named server: see endLink.
+// liftedToMove returns a warning if changing the named acker's source lifts its delay for a while: see endLink.
 func liftedToMove(p *topology.Assessment, name string) string {
 	facts, _ := p.Facts(name)
 	if facts == nil || facts.Link == nil || facts.Link.AutoPosition || facts.Link.Delay == 0 || !p.Chain.IsAcker(name) {
@@ -72,7 +72,7 @@ func liftedToMove(p *topology.Assessment, name string) string {
 		"and put back afterwards", name, facts.Link.Delay)
 }
 
-// mayFeed says that a failover may have to wait for what the named server holds: see copyFrom.
+// mayFeed reports whether a failover may have to wait for what the named server holds: see copyFrom.
 func mayFeed(p *topology.Assessment, name, target string) bool {
 	theirs, _ := p.Facts(name)
 	ours, _ := p.Facts(target)

@@ -2,7 +2,8 @@ package promote
 
 import "github.com/failoverd/failoverd/internal/topology"
 
-// ForNewPassword plans that the replicas of a server, which has a new replication password, log in again. It returns nil if it has none.
+// ForNewPassword plans reconnecting the replicas of a source whose replication password has changed. It returns nil if there are no
+// replicas.
 func ForNewPassword(p *topology.Assessment, source topology.Server, actor string) *Plan {
 	var steps []Step
 	for _, s := range p.Chain.Servers {

@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// planFailover is revoke, drain, feed, open (docs/design.md, rule 3): only what
-// data depends on stands before the publish, the rewiring comes after.
+// planFailover plans an automatic failover: revoke, drain, feed, open (docs/design.md, rule 3). Only steps that data depends on come
+// before the publish. Replicas are repointed afterwards.
 func planFailover(p *topology.Assessment, v topology.Verdict) Plan {
 	target, _ := p.Target()
 	plan := failover(p, target)
@@ -81,8 +81,8 @@ func failover(p *topology.Assessment, target string) Plan {
 	return opening(p, withDelaysBack(p, plan), after)
 }
 
-// pardoned are the servers after a quarantined one became their master. Its transactions belong to the chain from then
-// on, and the other quarantined servers with sound data are judged again by that.
+// pardoned returns the servers after a quarantined one became the master. Its transactions now belong to the chain, so the other
+// quarantined servers with sound data are checked again.
 func pardoned(p *topology.Assessment, servers []topology.Server, master string) []topology.Server {
 	for i, s := range servers {
 		switch {
@@ -95,9 +95,8 @@ func pardoned(p *topology.Assessment, servers []topology.Server, master string) 
 	return servers
 }
 
-// ForFailover plans the failover that a person asks for: to the named heir, to
-// the best one when empty. Nothing is lost by it unless acceptLoss is given and
-// something has to be; then the Loss in the plan says how much that may be.
+// ForFailover plans the failover that an operator asks for: to the named heir, to the best one when empty. Nothing is lost by it
+// unless acceptLoss is given and something has to be; then the Loss in the plan says how much that may be.
 func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*Plan, error) {
 	p := c.Digest()
 	chain := c.Chain
@@ -153,8 +152,8 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 	return &plan, nil
 }
 
-// stranded goes behind the reason for a promotion: servers that run an older MySQL than the next master, and what is outside
-// the chain.
+// stranded returns the warnings that follow a promotion's reason: older replicas, accounts, overridden settings, and servers
+// outside the chain.
 func stranded(p *topology.Assessment, target string) string {
 	text := ""
 	for _, sentence := range []string{p.Stranded(target), p.GoesBack(target), p.LockedOutBy(target), p.MissingAccounts(target)} {
@@ -165,7 +164,7 @@ func stranded(p *topology.Assessment, target string) string {
 	return text + lifted(p, target) + p.LeftOutside()
 }
 
-// Warnings is what a person should know before the promotion that the plan makes. Other plans have none.
+// Warnings returns what an operator should know before the promotion that the plan makes. Other plans have none.
 func Warnings(c topology.Case, plan Plan) (out []string) {
 	if !plan.Kind.Promotes() {
 		return nil
@@ -193,7 +192,7 @@ func Warnings(c topology.Case, plan Plan) (out []string) {
 	return out
 }
 
-// lossy is the failover that goes on without what cannot be reached.
+// lossy plans a failover that accepts data loss: it does not wait for unreachable servers.
 func lossy(p *topology.Assessment, target string) Plan {
 	plan := failover(p, target)
 	loss := Loss{Known: p.MissingEverywhere().Union(p.Unreceived(target)), Restarted: p.Restarted()}
@@ -221,16 +220,15 @@ func lossy(p *topology.Assessment, target string) Plan {
 	return plan
 }
 
-// follows says whether the server replicates from source at the moment. The
-// slaves under the candidate do not follow the old master and are left alone:
-// the next acker would need a second to be heard again after a reconnect.
+// follows reports whether the server replicates from source at the moment. The slaves under the candidate do not follow the old
+// master and are left alone: the next acker would need a second to be heard again after a reconnect.
 func follows(p *topology.Assessment, name, source string) bool {
 	facts, _ := p.Facts(name)
 	s, _ := p.Chain.Server(source)
 	return facts != nil && facts.Link != nil && facts.Link.SourceAddr == s.Addr()
 }
 
-// floor is the set the new master must hold, nothing where the policy accepts loss.
+// floor returns the GTIDs that the new master must hold: the high-water mark, or none with async durability.
 func floor(chain topology.Chain) topology.GTIDSet {
 	if chain.Policy.Durability == topology.Async {
 		return topology.GTIDSet{}
@@ -238,9 +236,8 @@ func floor(chain topology.Chain) topology.GTIDSet {
 	return chain.HighWater
 }
 
-// opening appends what both promotions share: arm the new acker, open, publish,
-// rewire. The new master waits for one acknowledgement until more ackers are
-// whole, whatever the policy wants.
+// opening adds the steps that failover and switchover share: arm the new acker, make the target writable, publish, repoint the
+// replicas. The new master waits for one acknowledgement until more ackers are in sync, whatever the policy wants.
 func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	ackers, arm, adopt := newAckers(p, after)
 	if arm == "" && len(ackers) > 0 && plan.Kind == Switchover && len(plan.Steps) > 0 { // no third server can
@@ -298,8 +295,8 @@ func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	return plan
 }
 
-// doWithout keeps the master's commits going once this acker has moved to the next master: the master waits for fewer
-// acknowledgements, or the target acknowledges if no other server does.
+// doWithout returns the steps that keep the master committing once this acker has moved to the next master: the master waits for
+// fewer acknowledgements, or the target acknowledges if no other server does.
 func doWithout(p *topology.Assessment, acker, target string) []Step {
 	chain := p.Chain
 	left := len(p.Counted(topology.AckerChange{Drop: []string{acker}}.Set(chain.Ackers), nil))
@@ -312,10 +309,9 @@ func doWithout(p *topology.Assessment, acker, target string) []Step {
 	return []Step{{Goal: Ackers, Others: chain.Ackers, Need: left}, {Goal: Acks, Server: chain.Master(), Need: left}}
 }
 
-// newAckers is the acker set of the chain after a promotion, the server of it
-// that will really acknowledge at once, and whether that must first be moved
-// under the new master. A slave that does not answer stays in the set: it may be
-// frozen, still attached and armed, and the set must cover every server that can acknowledge.
+// newAckers returns the acker set after a promotion, the acker that will acknowledge at once (arm), and whether that one must first be
+// repointed to the new master (adopt). A silent slave stays in the set: it may be frozen but attached and armed, and the set must cover
+// every server that can acknowledge.
 func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, arm string, adopt bool) {
 	if after.Policy.Durability != topology.SemiSync {
 		return nil, "", false
@@ -369,7 +365,7 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 	return ackers, "", false
 }
 
-// goodAcker says that the server answers, meets the requirements, and has no writes of a person that the next master lacks.
+// goodAcker reports whether the server answers, meets an acker's requirements, and has no local writes that the next master lacks.
 func goodAcker(p *topology.Assessment, name, master string) bool {
 	return p.Up(name) && !p.BarredUnder(master, name, topology.AsAcker) && !hasOwnWrites(p, name, master)
 }
@@ -380,10 +376,10 @@ func hasOwnWrites(p *topology.Assessment, name, master string) bool {
 	return theirs != nil && ours != nil && !ours.Held().Contains(theirs.Held().Common(p.WrittenAtReplicas()))
 }
 
-// mayFollow says that a server without new facts may be attached to the next master, and armed. There are several
-// reasons: it should be attached there, and a frozen server may read the order late; or it may acknowledge, in rotation or
-// not, and a cancelled switchover had already moved it there, or it never left there while it was the master itself; or it
-// may still be armed. A replica of a server that left rotation is moved away, but not while it is silent.
+// mayFollow reports whether a server without new facts may be attached to the next master, and armed. It may if it should be
+// attached there, because a frozen server may execute the statement late; if it may acknowledge, in rotation or not, and an aborted
+// switchover moved it there, or it kept that link while it was the master; or if it may still be armed. A replica of a server that
+// left rotation is repointed, but not while it is silent.
 func mayFollow(chain topology.Chain, name, master string) bool {
 	s, _ := chain.Server(name)
 	heir, _ := chain.Server(master)
@@ -424,7 +420,7 @@ func ForSwitchover(c topology.Case, to, actor, reason string) (*Plan, error) {
 	return &plan, nil
 }
 
-// preflight lists everything that speaks against handing over to target now.
+// preflight lists all reasons against a switchover to target now.
 func preflight(p *topology.Assessment, target, candidate topology.Server) []string {
 	chain := p.Chain
 	var reasons []string
@@ -487,8 +483,8 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 	return reasons
 }
 
-// againstHandover is what the requirements have against a switchover. It is asked for the plan, and again with new facts
-// before the master becomes read-only.
+// againstHandover lists the failed requirements that forbid a switchover. It is called for the plan, and again with new facts before
+// the master becomes read-only.
 func againstHandover(f *topology.Fitness, old, target string) (reasons []string) {
 	if u := f.Barred(target, topology.AsMaster); u != nil {
 		reasons = append(reasons, u.Refusal(target, topology.AsMaster))
@@ -501,5 +497,5 @@ func againstHandover(f *topology.Fitness, old, target string) (reasons []string)
 	return reasons
 }
 
-// maxBehind is how many transactions a switchover waits for, while writes go on.
+// maxBehind is the most transactions that the target may be behind when a switchover starts. Writes go on while it catches up.
 const maxBehind = 100_000

@@ -7,9 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ForRebuild plans the rebuild that a person asks for, from the named donor or the
-// least useful healthy server. Where data would be lost by it, it is refused; with
-// acceptLoss it goes on, and the Loss in the plan says what that is.
+// ForRebuild plans the rebuild that an operator asks for, from the named donor or the least useful healthy server. Where data
+// would be lost by it, it is refused; with acceptLoss it goes on, and the Loss in the plan says what that is.
 func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss bool) (*Plan, error) {
 	c.Overwrite = name
 	p, chain := c.Digest(), c.Chain
@@ -68,7 +67,7 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 	return &plan, nil
 }
 
-// relieved says that another server can take over from an acker in rotation before its rebuild.
+// relieved reports whether another server can take over from an acker in rotation before its rebuild.
 func relieved(p *topology.Assessment, acker topology.Server) bool {
 	_, ok := p.Without(acker.Name)
 	return ok && acker.Standing == topology.In
@@ -83,8 +82,8 @@ func neverAcknowledged(p *topology.Assessment, server topology.Server) bool {
 		master != nil && !master.Source.Enabled
 }
 
-// agreed is what a person accepts to lose where that is asked for, nil for nothing; or
-// why there is no plan.
+// agreed returns the loss that the operator accepts by overriding the objections, nil if there are none. It returns a Refusal unless
+// acceptLoss is set and all of them can be overridden.
 func agreed(against []topology.Objection, acceptLoss bool) (*Loss, *Refusal) {
 	if len(against) == 0 {
 		return nil, nil
@@ -112,8 +111,8 @@ func planRebuild(p *topology.Assessment, v topology.Verdict) Plan {
 	return rebuild(p, v.Server, donor, nil)
 }
 
-// rebuild saves what only this server has, replaces its data by a donor's, and lets it rejoin after its GTIDs were
-// checked. These steps come first. If they change the acker set, the chain's set is out of date, and no second change is made from it.
+// rebuild plans a rebuild after the given steps: save what only this server has, clone the donor, and rejoin after a GTID check. If
+// the given steps change the acker set, the chain's set is out of date, and no second change is made from it.
 func rebuild(p *topology.Assessment, name, donor string, steps []Step) Plan {
 	facts, _ := p.Facts(name)
 	reformed := slices.ContainsFunc(steps, func(s Step) bool { return s.Goal == Ackers })
@@ -135,7 +134,7 @@ func rebuild(p *topology.Assessment, name, donor string, steps []Step) Plan {
 	})}
 }
 
-// delayBack is the step that gives the named server its present delay again, for a clone has none. Without a delay there is no step.
+// delayBack returns the step that gives a cloned server its present SOURCE_DELAY again, or none if it has no delay.
 func delayBack(p *topology.Assessment, name string) []Step {
 	facts, _ := p.Facts(name)
 	if facts == nil || facts.Link == nil || facts.Link.Delay == 0 {
@@ -146,14 +145,14 @@ func delayBack(p *topology.Assessment, name string) []Step {
 	return []Step{back}
 }
 
-// planBurn comes after the rebuilt server is in rotation, for it may be the only
-// one that can acknowledge; it is not promoted before.
+// planBurn plans burning the GTIDs of a rebuilt server's old errant transactions. It runs once the server is in rotation, because it may
+// be the only possible acker. The server is not promoted before that.
 func planBurn(p *topology.Assessment, name string) Plan {
 	return Plan{Kind: Mend, Steps: []Step{{Goal: NotHeldElsewhere, Server: name}, {Goal: Burned, Server: p.Chain.Master(), Source: name}}}
 }
 
-// ForRestored plans the return of a server that a person set up again from a copy in the object store. It was out of
-// rotation because of its old data. It rejoins after its GTIDs were checked, or is quarantined for its present data.
+// ForRestored plans the return of a server that an operator set up again from a backup. It was out of rotation
+// because of its old data. It rejoins after its GTIDs were checked, or is quarantined for its present data.
 func ForRestored(c topology.Case, name, snapshot, was, actor, reason string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)

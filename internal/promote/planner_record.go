@@ -6,13 +6,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// moved is the rule of the plan that opens no server, because a person already did.
+// moved is the rule of the plan that makes no server writable, because an operator already did.
 const moved = topology.RuleMasterMoved
 
-// planRecord records a change of master that a person made: the server that all others follow is the master of a new
-// epoch. No step revokes, drains or feeds, because that server takes writes already. The next acker is armed first, so
-// that commits have an acker from the moment in which they must wait for one. The old master stays in rotation when it
-// follows the new one. Otherwise it rejoins after its GTIDs were checked.
+// planRecord records a change of master that an operator made: the server that all others follow is the master of a new epoch. No
+// step revokes, drains or feeds, because that server takes writes already. The next acker is armed first, so that commits have an
+// acker from the moment in which they must wait for one. The old master stays in rotation when it follows the new one. Otherwise
+// it rejoins after its GTIDs were checked.
 func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 	chain, old := p.Chain, p.Chain.Master()
 	standing, why := topology.Out, fmt.Sprintf("was the master of epoch %d when %s was made the master by hand", chain.Epoch, v.Server)
@@ -32,7 +32,7 @@ func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 	return plan
 }
 
-// foreign is what the server holds and the master-to-be does not.
+// foreign returns the transactions that the named server holds and the next master does not.
 func foreign(p *topology.Assessment, name, master string) topology.GTIDSet {
 	s, _ := p.Chain.Server(name)
 	ours, _ := p.Facts(name)

@@ -2,9 +2,9 @@ package promote
 
 import "github.com/failoverd/failoverd/internal/topology"
 
-// planRefill plans what comes before and after the dump service restores a backup into an empty server. Before, the server
-// leaves rotation, so that nobody uses it while it is half full, and forgets its source; the last step is the order. No
-// plan is open during the restore, which may take hours.
+// planRefill plans the steps before or after the dump service restores a backup into an empty server. Before, the server leaves rotation,
+// so that nobody uses it half full, and forgets its source; the last step requests the restore. No plan is open during the restore, which
+// may take hours.
 func planRefill(p *topology.Assessment, v topology.Verdict) Plan {
 	if _, stage := p.RefillStage(); stage == topology.RefillDone {
 		return Plan{Kind: Maintain, Purpose: TakesInRestored, Target: v.Server, Steps: []Step{

@@ -11,8 +11,8 @@ import (
 // Release is the kind of plan that switches semi-sync off at servers before they leave the inventory.
 const Release Kind = "release"
 
-// ForRelease plans that replicas leave the inventory while their product stays. None of them is an acker. They go into
-// maintenance, so that no repair arms them again before the inventory changes. The plan is nil when none of them answers.
+// ForRelease plans switching semi-sync off at replicas that leave the inventory while their product stays. None of them is an acker. They
+// go into maintenance, so that no repair arms them again meanwhile. The plan is nil if none of them answers.
 func ForRelease(c topology.Case, leaving []string, actor string) *Plan {
 	p := c.Digest()
 	var steps []Step
@@ -71,8 +71,8 @@ func releaseReplica(p *topology.Assessment, name string, needed bool) []Step {
 	return steps
 }
 
-// secondWriter says that a server is writable with semi-sync although it is not the master. It is a former master, whose
-// commits must not get an OK, or one that a person promoted, which must not be fenced. Only a person can tell.
+// secondWriter reports whether a server is writable with semi-sync although it is not the master. It is a former master, whose
+// commits must not get an OK, or one that an operator promoted, which must not be fenced. Only an operator can tell.
 func secondWriter(p *topology.Assessment, name string) bool {
 	facts, _ := p.Facts(name)
 	return name != p.Chain.Master() && p.Up(name) && facts != nil && facts.Open() && facts.Source.Enabled
@@ -86,8 +86,8 @@ func releasePlan(chain topology.Chain, steps []Step, what, actor string) *Plan {
 		Why: "removal of " + what + " from the inventory", Steps: steps, Commit: len(steps)}
 }
 
-// LeftAfterRelease says what a person has to do at the leaving servers that a release does not reach, the master first.
-// done are the notes of the plan's finished steps. plan may be nil.
+// LeftAfterRelease says what an operator has to do at the leaving servers that a release does not reach, the master first. done
+// are the notes of the plan's finished steps. plan may be nil.
 func LeftAfterRelease(c topology.Case, leaving []string, plan *Plan, done []Note) []string {
 	p := c.Digest()
 	var left []string
@@ -113,13 +113,13 @@ func LeftAfterRelease(c topology.Case, leaving []string, plan *Plan, done []Note
 	return left
 }
 
-// The statements with which a person switches semi-sync off.
+// The statements with which an operator switches semi-sync off.
 const (
 	sourceOffSQL  = "SET GLOBAL rpl_semi_sync_source_enabled = OFF"
 	replicaOffSQL = "SET GLOBAL rpl_semi_sync_replica_enabled = OFF; STOP REPLICA IO_THREAD; START REPLICA IO_THREAD"
 )
 
-// unreleased says why semi-sync may still be on at a server, empty when the plan switched it off.
+// unreleased returns why semi-sync may still be on at a server, empty when the plan switched it off.
 func unreleased(p *topology.Assessment, name string, plan *Plan, done []Note) string {
 	switch {
 	case !p.Up(name):

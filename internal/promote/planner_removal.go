@@ -7,7 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Removal is the way of a replica out of its chain when its host is removed.
+// Removal plans taking a replica out of its chain when its host is removed.
 type Removal struct {
 	Server string
 	// Replaced says that the server keeps its entry in the inventory, for the host that replaces it.
@@ -41,13 +41,15 @@ func (r Removal) Requests(c topology.Case) (requests []Request) {
 	return requests
 }
 
-// keepsAcking says that the server is lost and the only acker. Its replacement inherits that place, as a server with an empty disk does.
+// keepsAcking reports whether the server is lost and the only acker. Its replacement then inherits that role, as a server with an empty
+// disk does.
 func (r Removal) keepsAcking(p *topology.Assessment) bool {
 	others := topology.AckerChange{Drop: []string{r.Server}}.Set(p.Chain.Ackers)
 	return r.Replaced && !p.Alive(r.Server) && len(others) == 0
 }
 
-// Sessions returns the server's replication sessions at the other servers, by source. That of a lost host stays open for minutes.
+// Sessions returns the sources that still have a dump thread for the server, and whether any is semi-sync. The thread of a lost host stays
+// for minutes.
 func (r Removal) Sessions(c topology.Case) (sources []string, semiSync bool) {
 	p := c.Digest()
 	server, _ := c.Chain.Server(r.Server)
@@ -64,7 +66,7 @@ func (r Removal) Sessions(c topology.Case) (sources []string, semiSync bool) {
 	return sources, semiSync
 }
 
-// ForDismissal plans the end of a silent server's replication sessions. One that runs after all connects again, and shows by that.
+// ForDismissal plans killing the dump threads of a silent server. If the server is still running, it reconnects and so shows itself.
 func (r Removal) ForDismissal(c topology.Case, actor string) (*Plan, error) {
 	return r.plan(c, append(r.dismissals(c), Step{Goal: Published, Lenient: true}), actor), nil
 }

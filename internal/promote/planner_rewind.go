@@ -6,7 +6,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Rewind says what becomes of the end of a server's binary log before that server starts.
+// Rewind is the decision whether to cut unacknowledged transactions from the end of a server's binary log before it starts.
 type Rewind struct {
 	// Cut are the transactions that nobody acknowledged and the chain will never have; none when the log stays.
 	Cut topology.GTIDSet
@@ -55,14 +55,14 @@ func ForRewind(c topology.Case, open *Progress, name string, held topology.GTIDS
 		return Rewind{Why: fmt.Sprintf("%s was seen to have committed %s", name, committed)}
 	case !foreign.Common(server.Doubt).Empty():
 		return Rewind{Why: fmt.Sprintf("the chain may hold %s with another content", foreign.Common(server.Doubt))}
-	case p.Up(name): // the watchers' last look may be from before its end
+	case p.Up(name): // the watchers' last probe may be from before its end
 		return Rewind{Again: true, Why: name + " still answers, and the binary log of a server that runs is never cut"}
 	}
 	return Rewind{Cut: foreign, Why: fmt.Sprintf("%s holds %d transactions that nobody acknowledged", name, foreign.Count())}
 }
 
-// ownAlone are the transactions that the server gave itself, that it was not seen to have committed, and that no other
-// server that answers has. Nothing else is ever cut off. Quarantined servers do not count: nobody gets anything from them.
+// ownAlone returns the only transactions that a rewind may cut: those of the server's own UUID that it was not seen to commit, and
+// that no other answering server has. Quarantined servers do not count: nothing is fetched from them.
 func ownAlone(p *topology.Assessment, server topology.Server, held topology.GTIDSet) topology.GTIDSet {
 	own := held.OfServer(server.UUID).Minus(p.Chain.HighWater)
 	for _, other := range p.Chain.Servers {
@@ -74,13 +74,13 @@ func ownAlone(p *topology.Assessment, server topology.Server, held topology.GTID
 	return own
 }
 
-// RewindNoted says that the journal keeps the GTIDs of what is cut off from being given again. Only then it may be cut off.
+// RewindNoted reports whether the journal protects the GTIDs in cut from reuse. Only then may they be cut from the binary log.
 func RewindNoted(chain topology.Chain, cut topology.GTIDSet) bool {
 	return chain.Retired.Union(chain.Burning).Union(chain.Burned).Contains(cut)
 }
 
-// RewindPlan notes in the journal what a server cuts off, before it does. The GTIDs are taken out of use once it is
-// back, as those of a rebuilt server are, so that it does not give them again.
+// RewindPlan returns the plan that records in the journal what a server is about to cut from its binary log. Those GTIDs are burned once
+// it is back, as after a rebuild, so that it does not reuse them.
 func RewindPlan(chain topology.Chain, name string, r Rewind, where, actor string) *Plan {
 	return &Plan{Kind: Mend, Product: chain.Product, Epoch: chain.Epoch, Rule: "rewind", Why: r.Why + "; they are in " + where,
 		Actor: actor, Purpose: Rewinds, Commit: 1,

@@ -23,8 +23,9 @@ func planReform(p *topology.Assessment, v topology.Verdict) Plan {
 	return Plan{Kind: Reform, Target: v.Server, Steps: reform(p, change)}
 }
 
-// planFreed keeps the master closed until the next acker connects. The commits that are released were acknowledged by no
-// acker, and meanwhile the master waits for none. If the plan is given up, the master is opened like one that restarted.
+// planFreed plans ending the commits that block logins at the master, which stays read-only until the next acker connects. No
+// acker acknowledged those commits, and meanwhile the master waits for none. If the plan is aborted, the master is reopened as after a
+// restart.
 func planFreed(p *topology.Assessment, change topology.AckerChange) Plan {
 	master := p.Chain.Master()
 	free, open := Step{Goal: Freed, Server: master}, Step{Goal: Writable, Server: master}
@@ -105,8 +106,8 @@ func reform(p *topology.Assessment, change topology.AckerChange) []Step {
 	return append(steps, Step{Goal: Ackers, Others: after, Need: change.Acks})
 }
 
-// confirmation comes between the end of an acker's acknowledgements and its removal from the journal's set. A commit that waits
-// for several keeps the receipts of former ackers. A later commit has none of these, so it shows that enough of the others have it.
+// confirmation returns the step between disarming an acker and removing it from the journal's set, if one is needed. A commit that waits
+// for several acknowledgements still counts those of former ackers. A later commit cannot, so it proves that enough of the others have it.
 func confirmation(chain topology.Chain, need int) []Step {
 	if need > 1 || chain.Alone() {
 		return []Step{{Goal: Confirmed, Server: chain.Master()}}
@@ -114,8 +115,8 @@ func confirmation(chain topology.Chain, need int) []Step {
 	return nil
 }
 
-// ForRaise plans that the named slave and the candidate change places, without
-// touching the writes: the step before a switchover to that slave.
+// ForRaise plans swapping the seats of the named slave and the candidate, without interrupting writes. It precedes a switchover to
+// that slave.
 func ForRaise(c topology.Case, name, actor, reason string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)
@@ -178,8 +179,8 @@ func raise(p *topology.Assessment, name string) Plan {
 	return Plan{Kind: Raise, Target: name, Steps: append(steps, Step{Goal: Published})}
 }
 
-// ForMaintenance plans that a server leaves rotation until a person ends the maintenance or its time is over. No other
-// server depends on it meanwhile.
+// ForMaintenance plans that a server leaves rotation until an operator ends the maintenance or its time is over. No other server
+// depends on it meanwhile.
 func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)
@@ -204,8 +205,8 @@ func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time
 		Purpose: StartsMaintenance, Target: name, Steps: steps, Commit: len(steps)}, nil
 }
 
-// leave are the steps with which a server leaves rotation; out is the last that is about it. Another acker replaces it
-// first, and no other server depends on it afterwards.
+// leave returns the steps that take a server out of rotation; out is the one that changes its standing. Another acker
+// replaces it first, and no other server depends on it afterwards.
 func leave(p *topology.Assessment, out Step) ([]Step, error) {
 	chain, name := p.Chain, out.Server
 	var steps []Step

@@ -16,7 +16,7 @@ const (
 	RecordsMove       Purpose = "moved-by-hand"     // a person has made another server the master
 )
 
-// Name is what people read for a plan of this kind and purpose. The name of the plan's server may follow it.
+// Name returns the display name of a plan of this kind and purpose. The name of the plan's server may follow it.
 func (p Purpose) Name(kind Kind) string {
 	switch p {
 	case Rewinds:
@@ -45,7 +45,7 @@ var plainKinds = map[Kind]string{
 	Release:  "removal",
 }
 
-// Name is what people read for the plan's kind and purpose.
+// Name returns the plan's display name, such as "change of candidate".
 func (p Plan) Name() string { return p.Purpose.Name(p.Kind) }
 
 // SavedTransactions says where a step put the transactions that only one server had.

@@ -24,8 +24,7 @@ const (
 	spareTime = time.Second
 )
 
-// stepContext is what the goals work on: one plan's step, the chain as the journal has
-// it now, and the servers.
+// stepContext is the input of a step's handler: the step, its plan, the chain as the journal has it now, and access to the servers.
 type stepContext struct {
 	World
 	chain topology.Chain
@@ -34,7 +33,7 @@ type stepContext struct {
 	note  *Note
 }
 
-// proved notes what the next master holds from here on.
+// proved records in the step's note the GTIDs that the next master is proved to hold.
 func (s stepContext) proved(set topology.GTIDSet) {
 	if s.plan.Kind.Promotes() && s.chain.Policy.Durability == topology.SemiSync {
 		s.note.HighWater = set
@@ -47,8 +46,7 @@ type GoalHandler struct {
 	reach func(context.Context, stepContext) (string, error)
 }
 
-// Goals is the table of all step kinds. Each reach asks first whether the goal
-// holds, then acts, so it may be repeated by another leader at any boundary.
+// Goals maps each goal to its handler. A handler checks whether the goal holds before it acts, so another leader may repeat any step.
 var Goals []GoalHandler
 
 func init() { // not a literal, because reach functions refer to the table's users
@@ -89,8 +87,7 @@ func init() { // not a literal, because reach functions refer to the table's use
 	}
 }
 
-// Reach brings about the goal of one step of a plan and returns a short note of
-// what it found or did. It may be called again after any error.
+// Reach executes one step of a plan, and returns a note of what it found or did. It may be called again after any error.
 func Reach(ctx context.Context, w World, chain topology.Chain, plan Plan, step Step) (Note, error) {
 	note := Note{Step: step.String()}
 	for _, g := range Goals {
@@ -119,7 +116,7 @@ func (s stepContext) subject() (Server, error) {
 	return server, err
 }
 
-// look returns the subject and its facts.
+// look returns the step's server and its present facts.
 func (s stepContext) look(ctx context.Context) (Server, topology.Facts, error) {
 	server, err := s.subject()
 	if err != nil {
@@ -129,7 +126,7 @@ func (s stepContext) look(ctx context.Context) (Server, topology.Facts, error) {
 	return server, facts, err
 }
 
-// ends returns the subject, and the facts of its source as they are now.
+// ends returns the step's server, and the present facts of the step's source.
 func (s stepContext) ends(ctx context.Context) (Server, topology.Facts, error) {
 	server, err := s.subject()
 	if err != nil {
@@ -143,10 +140,10 @@ func (s stepContext) ends(ctx context.Context) (Server, topology.Facts, error) {
 	return server, facts, err
 }
 
-// fitness asks the requirements about one server, with facts that were just read.
+// fitness checks one server against the requirements, with facts that were just read.
 func (s stepContext) fitness(name string, facts topology.Facts) *topology.Fitness {
 	return s.chain.Fitness(map[string]topology.Facts{name: facts})
 }
 
-// recorded is the goal of steps whose effect is in the journal alone.
+// recorded returns the handler of steps that change only the journal. It does nothing.
 func recorded(context.Context, stepContext) (string, error) { return "", nil }

@@ -9,13 +9,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// How often and how long a restarted applier is looked at: an error that lasts shows at once.
+// How often and how long a restarted applier is probed: an error that lasts shows at once.
 const (
 	applyingEvery = 50 * time.Millisecond
 	applyingLooks = 10
 )
 
-// applying starts an applier that stopped with an error, and sees whether it goes on.
+// applying restarts an applier that stopped with an error, and checks that it keeps running.
 func applying(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.look(ctx)
 	if err != nil || facts.Link == nil || facts.Link.SQLError == "" {

@@ -25,8 +25,8 @@ const (
 	stuckAfter = 3 * time.Second
 )
 
-// caughtUp waits until the server is level with its source. A master that is faster than the target of its switchover is
-// slowed down meanwhile; the step closed ends that, or else the controller.
+// caughtUp waits until the server has executed what its source has. In a switchover, a master that is faster than the target is throttled
+// meanwhile. The step closed ends the throttle, or else the controller does.
 func caughtUp(ctx context.Context, s stepContext) (string, error) {
 	server, truth, err := s.ends(ctx)
 	if err != nil {
@@ -71,6 +71,7 @@ func caughtUp(ctx context.Context, s stepContext) (string, error) {
 	}
 }
 
+// nextThrottle returns the next commit delay while a switchover waits for its target. still is how long the target has stood still.
 func nextThrottle(now, waited, still time.Duration) time.Duration {
 	switch {
 	case still >= stuckAfter:
@@ -82,14 +83,15 @@ func nextThrottle(now, waited, still time.Duration) time.Duration {
 	return min(max(2*now, firstThrottle), max(now, limit))
 }
 
-// unthrottle gives a server the commit delay back that a person has set.
+// unthrottle removes failoverd's throttle, and restores the commit delay that the operator had set.
 func unthrottle(ctx context.Context, info topology.Server, server Server, facts topology.Facts) {
 	if facts.CommitDelay.Throttle() > 0 {
 		_ = server.SetCommitDelay(ctx, info.CommitDelay) // the controller does it again for as long as it sees the throttle
 	}
 }
 
-// relaxed is for the process that the journal has noted, and no other.
+// relaxed lets the server execute its relay log without a sync for each commit, but only in the run of mysqld that the journal has
+// noted.
 func relaxed(ctx context.Context, s stepContext) (string, error) {
 	info, server, err := s.named(s.step.Server)
 	if err != nil {
@@ -102,7 +104,8 @@ func relaxed(ctx context.Context, s stepContext) (string, error) {
 	return "no sync for each commit until the relay log is executed", server.SetSyncs(ctx, false)
 }
 
-// durable looks after the flush: only the process that wrote without syncs can tell that all of it is on disk now.
+// durable makes the server sync each commit again. It probes after the flush: only the run of mysqld that wrote without syncs can
+// confirm that all is on disk.
 func durable(ctx context.Context, s stepContext) (string, error) {
 	info, server, err := s.named(s.step.Server)
 	if err != nil {

@@ -14,9 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// revoked stops the target's IO thread and so many of the committed ackers' that
-// the old master can never get enough acknowledgements again, dead, frozen or
-// thawed (docs/design.md, rule 3).
+// revoked stops the IO threads of the target and of so many ackers that the old master can never get enough acknowledgements again,
+// whether it is dead, frozen or thawed (docs/design.md, rule 3).
 func revoked(ctx context.Context, s stepContext) (string, error) {
 	stopped, left, err := revokeAll(ctx, s, s.step.heard())
 	if err == nil && stopped < s.step.Need && len(s.step.Silent) > 0 {
@@ -57,7 +56,7 @@ func revokeAll(ctx context.Context, s stepContext, names []string) (stopped int,
 	return stopped, left, failed[s.step.Server]
 }
 
-// heard is the step's server, its ackers and its others, each once, without the silent.
+// heard returns the step's server, ackers and others, each once, without those in Silent.
 func (s Step) heard() []string {
 	var out []string
 	for _, name := range slices.Concat([]string{s.Server}, s.Ackers, s.Others) {
@@ -68,8 +67,8 @@ func (s Step) heard() []string {
 	return out
 }
 
-// returned are servers in rotation that the plan does not name: they were away when it was made, and may be
-// back with what the target lacks.
+// returned returns the servers in rotation that the step does not name. They were away when the plan was made, and may be back with
+// what the target lacks.
 func (s stepContext) returned() []string {
 	var out []string
 	for _, server := range s.chain.Servers {
@@ -81,7 +80,7 @@ func (s stepContext) returned() []string {
 	return out
 }
 
-// revoke stops the receiver. A replica of the old master also loses its right to acknowledge: a person may start it at any time.
+// revoke stops the receiver. A replica of the old master also loses its right to acknowledge: an operator may start it at any time.
 func revoke(ctx context.Context, s stepContext, server Server) error {
 	facts, err := server.Look(ctx)
 	if err != nil || facts.Link == nil {
@@ -134,8 +133,8 @@ func drain(ctx context.Context, server Server, timeout time.Duration) (string, e
 	return fmt.Sprintf("applied %d transactions", pending.Count()), nil
 }
 
-// fed brings the target to hold all that was acknowledged: what enough stopped
-// ackers hold, and, since more is better, what the other survivors hold.
+// fed makes the target fetch every acknowledged write: all that enough stopped ackers hold and, where possible, what the other
+// survivors hold.
 func fed(ctx context.Context, s stepContext) (string, error) {
 	info, target, err := s.named(s.step.Server)
 	if err != nil {
@@ -181,7 +180,7 @@ func fed(ctx context.Context, s stepContext) (string, error) {
 	return "", short
 }
 
-// mayBeMaster is nil unless the requirements bar the target, and no person has accepted that.
+// mayBeMaster returns an error if a requirement bars the target from being master, unless the operator accepted loss.
 func (s stepContext) mayBeMaster(f *topology.Fitness) error {
 	if u := f.Barred(s.step.Server, topology.AsMaster); u != nil && !s.step.Lossy {
 		return errors.New(u.Refusal(s.step.Server, topology.AsMaster))
@@ -189,8 +188,7 @@ func (s stepContext) mayBeMaster(f *topology.Fitness) error {
 	return nil
 }
 
-// feedAll feeds the target from each of the named servers, and returns how many ackers
-// among them have nothing more.
+// feedAll feeds the target from each named server. in counts the ackers among them that vouch, and whose transactions the target now has.
 func feedAll(ctx context.Context, s stepContext, target Server, names []string) (in int, notes []string, err error) {
 	seen := lookTogether(ctx, s, append([]string{s.step.Server}, names...))
 	fitness := s.chain.Fitness(seen.facts())
@@ -228,12 +226,11 @@ func feedAll(ctx context.Context, s stepContext, target Server, names []string) 
 // errStuck says that a survivor cannot apply what the target lacks.
 var errStuck = errors.New("its applier stopped")
 
-// errPartial says that a survivor has GTIDs without their rows: the target would take them
-// for done.
+// errPartial says that a survivor has GTIDs without their rows. The target would count them as executed.
 var errPartial = errors.New("it does not hold everything")
 
-// feed lets target copy from one survivor what it lacks, and says whether that server vouched for what it held. When it is
-// the only one that may have what another is stuck with, it is given as much time as an acker.
+// feed makes target fetch what it lacks from one survivor, and reports whether that survivor vouches for its relay log. If it is the
+// only one that may have what another cannot apply, it gets as much time as an acker.
 func feed(ctx context.Context, s stepContext, target Server, name string, only bool, seen looks, fitness *topology.Fitness) (note string,
 	vouches bool, err error) {
 	info, survivor, err := s.named(name)
@@ -247,7 +244,7 @@ func feed(ctx context.Context, s stepContext, target Server, name string, only b
 	}
 	if old, known := s.chain.Server(s.plan.From); known && slices.Contains(s.step.Ackers, name) && theirs.Link != nil &&
 		theirs.Link.IO != topology.Off && theirs.Link.SourceAddr == old.Addr() {
-		// It restarted since it was stopped; more may come after a look.
+		// It restarted since it was stopped; more may come after a probe.
 		if err := survivor.StopReceiver(ctx); err != nil {
 			return "", false, err
 		}
@@ -259,7 +256,7 @@ func feed(ctx context.Context, s stepContext, target Server, name string, only b
 	return note, info.Vouches(theirs), err
 }
 
-// copyFrom brings the target to execute what a survivor held when it had these facts.
+// copyFrom makes the target replicate from a survivor until it has executed what that survivor held in the facts theirs.
 func copyFrom(ctx context.Context, s stepContext, target Server, info topology.Server, theirs topology.Facts, only bool,
 	seen looks, fitness *topology.Fitness) (string, error) {
 	name, survivor := info.Name, s.Server(info)
@@ -323,8 +320,8 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 	return fmt.Sprintf("%d transactions fed from %s", more.Count(), name), nil
 }
 
-// fetched waits until the target has executed the set. A wait shorter than drainTimeout is repeated while the target gets on, as over a
-// slow line: a survivor that is left with more than the next master is errant, and has to be rebuilt.
+// fetched waits until the target has executed the set. A wait shorter than drainTimeout is repeated while the target makes progress,
+// as over a slow network: a survivor that keeps more than the next master is errant, and must be rebuilt.
 func fetched(ctx context.Context, target Server, set topology.GTIDSet, timeout time.Duration) error {
 	for missing, left := set, drainTimeout; ; {
 		err := executedNow(ctx, target, set, timeout) // a delay is kept when a server follows another
@@ -339,14 +336,14 @@ func fetched(ctx context.Context, target Server, set topology.GTIDSet, timeout t
 	}
 }
 
-// looks are those of one moment, by server.
+// looks holds the results of probing several servers at once, by server name.
 type looks map[string]struct {
 	facts topology.Facts
 	err   error
 }
 
-// lookTogether looks at all of them at once: one after the other they would cost most of the time that a failover takes
-// where nothing has to be fed.
+// lookTogether probes the named servers concurrently. In sequence, the probes would take most of the time of a failover that has
+// nothing to feed.
 func lookTogether(ctx context.Context, s stepContext, names []string) looks {
 	var servers []topology.Server
 	for _, name := range names {
@@ -368,7 +365,7 @@ func lookTogether(ctx context.Context, s stepContext, names []string) looks {
 	return out
 }
 
-// facts are those of the servers that answered.
+// facts returns the facts of the servers that answered.
 func (l looks) facts() map[string]topology.Facts {
 	all := make(map[string]topology.Facts, len(l))
 	for name, seen := range l {
@@ -379,7 +376,7 @@ func (l looks) facts() map[string]topology.Facts {
 	return all
 }
 
-// at is what was seen of the server, or a new look at it.
+// at returns the stored result for the server, or probes it if there is none.
 func (l looks) at(ctx context.Context, name string, server Server) (topology.Facts, error) {
 	if seen, ok := l[name]; ok {
 		return seen.facts, seen.err
@@ -387,7 +384,7 @@ func (l looks) at(ctx context.Context, name string, server Server) (topology.Fac
 	return server.Look(ctx)
 }
 
-// settle ends a feeding that was broken off, and returns what the target holds then.
+// settle stops the target's receiver, drains its relay log and returns its facts. It cleans up after an interrupted feed.
 func settle(ctx context.Context, target Server) (topology.Facts, error) {
 	facts, err := target.Look(ctx)
 	if err != nil || facts.Link == nil {
@@ -404,9 +401,8 @@ func settle(ctx context.Context, target Server) (topology.Facts, error) {
 	return target.Look(ctx)
 }
 
-// received waits until the server has, executed or in its relay log, what its source shows as committed. It waits while
-// more comes: a server that was the master until now has to catch up on the second in which it changed its source. Where
-// commits wait for this as well, it gives up sooner.
+// received waits until the server holds, executed or in its relay log, what its source has committed. It keeps waiting while more
+// arrives: a former master must catch up on the second in which it changed its source. It gives up sooner if commits wait for it too.
 func received(ctx context.Context, s stepContext) (string, error) {
 	server, truth, err := s.ends(ctx)
 	if err != nil {
@@ -442,7 +438,7 @@ func received(ctx context.Context, s stepContext) (string, error) {
 	}
 }
 
-// How often received looks within one try, how many looks without progress end it, and how many do in any case. A
+// How often awaitReceived probes within one try, how many probes without progress end it, and how many do in any case. A
 // failover does not wait for that: it breaks the plan off.
 const (
 	receivedEvery  = 20 * time.Millisecond

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// delayed sets the delay of the inventory, or puts back one that the plan had to lift.
+// delayed sets the inventory's SOURCE_DELAY, or puts back one that the plan had to lift.
 func delayed(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.look(ctx)
 	if err != nil {
@@ -24,7 +24,7 @@ func delayed(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("its delay of %s is put back", delay), server.SetDelay(ctx, delay)
 }
 
-// dueDelay is the delay of the inventory if the step has to set it at a server with these facts, and 0 otherwise.
+// dueDelay returns the delay of the inventory if the step has to set it at a server with these facts, and 0 otherwise.
 func (s stepContext) dueDelay(facts topology.Facts) time.Duration {
 	if info, _ := s.chain.Server(s.step.Server); s.chain.DelayAstray(info, facts) && s.startsApplier(facts) {
 		return info.Delay.Std()
@@ -32,7 +32,7 @@ func (s stepContext) dueDelay(facts topology.Facts) time.Duration {
 	return 0
 }
 
-// keepDelay gives the step's server the delay of the inventory, and does not look at one that has none there.
+// keepDelay sets the inventory's SOURCE_DELAY at the step's server. A server without one is not even probed.
 func keepDelay(ctx context.Context, s stepContext, server Server) error {
 	if info, _ := s.chain.Server(s.step.Server); info.Delay == 0 {
 		return nil

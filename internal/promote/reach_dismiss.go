@@ -11,7 +11,7 @@ import (
 // reconnectTime is how long a replica that runs is given to connect again. Its first try is at once.
 const reconnectTime = time.Second
 
-// dismissed kills the dump threads of the step's other servers. A later look shows which of them have connected again.
+// dismissed kills the dump threads of the replicas in Step.Others. A later probe shows which of them have reconnected.
 func dismissed(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.look(ctx)
 	if err != nil {

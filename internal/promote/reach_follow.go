@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// following attaches a server after its GTIDs were checked: it is closed, and everything that it executed is in the
-// master's set. Otherwise it does not follow.
+// following makes the server read-only and has it replicate from the step's source. It fails if the server has executed anything that
+// the master lacks.
 func following(ctx context.Context, s stepContext) (string, error) {
 	source, _, err := s.named(s.step.Source)
 	if err != nil {
@@ -72,7 +72,7 @@ func following(ctx context.Context, s stepContext) (string, error) {
 	return note, leaveRunning(ctx, server, facts, err)
 }
 
-// relink proves a closed server and has it replicate from the source.
+// relink checks a read-only server for errant transactions, and points it at the source.
 func relink(ctx context.Context, s stepContext, server Server, facts topology.Facts, source topology.Server) (note string, err error) {
 	here := facts.Link != nil && facts.Link.SourceAddr == source.Addr() && facts.Link.AutoPosition
 	if facts.Link != nil && !here {
@@ -106,7 +106,7 @@ func relink(ctx context.Context, s stepContext, server Server, facts topology.Fa
 	return note, server.Follow(ctx, source, s.chain.TLSFor(s.step.Server))
 }
 
-// follow sets a link right that already has the right source.
+// follow corrects a replication link that already has the right source.
 func follow(ctx context.Context, s stepContext, server Server, facts topology.Facts, mayAck bool) error {
 	if facts.Link.SQL != topology.On && s.startsApplier(facts) {
 		if err := server.StartApplier(ctx); err != nil {
@@ -129,8 +129,8 @@ func follow(ctx context.Context, s stepContext, server Server, facts topology.Fa
 	return nil
 }
 
-// prove compares the server's executed set with the master's, asked afterwards.
-// In a failover that is the target: the old master is dead.
+// prove returns an error if the server or its new source has transactions that the master lacks. The master is probed after the
+// server. In a failover the target stands in for the dead master.
 func prove(ctx context.Context, s stepContext, server Server) error {
 	facts, err := server.Look(ctx)
 	if err != nil {
@@ -174,8 +174,8 @@ func prove(ctx context.Context, s stepContext, server Server) error {
 		theirs.Count(), judge, theirs)
 }
 
-// judge is the server whose set is the chain's: the master, and in a failover the
-// next one, which has been fed with all that will be.
+// judge returns the server whose GTID set defines the chain's: the master, or in a failover the target, which has been fed by
+// then.
 func (s stepContext) judge() string {
 	if s.plan.Kind == Failover {
 		return s.plan.Target
@@ -183,7 +183,7 @@ func (s stepContext) judge() string {
 	return s.chain.Master()
 }
 
-// truth are the facts of the judge, as they are now.
+// truth probes the server whose GTID set defines the chain's: the master, or a failover's target.
 func (s stepContext) truth(ctx context.Context) (topology.Facts, error) {
 	_, master, err := s.named(s.judge())
 	if err != nil {
@@ -196,9 +196,8 @@ func (s stepContext) truth(ctx context.Context) (topology.Facts, error) {
 	return truth, nil
 }
 
-// fenced follows the order that was measured to give no false acknowledgement:
-// first the clients go, then the waiting commits are let go, then it is closed.
-// Offline mode ends once it is closed, so that it can be taken in again.
+// fenced stops a server from taking writes, in the order that was measured to give no false acknowledgement: disconnect the clients,
+// release the waiting commits, set read-only. Offline mode then ends, so that the server can rejoin.
 func fenced(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.look(ctx)
 	if err != nil {

@@ -11,12 +11,11 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// sourceTimeout is what a source is given to execute what a copy of it must hold: under
-// load the best replica is some transactions behind at any time.
+// sourceTimeout is how long a donor gets to execute what its clone must hold. Under load even the best replica is always a little behind.
 const sourceTimeout = 5 * time.Second
 
-// mayReplace is the gate before a server's data is replaced. All servers are examined again. The plan ends here if
-// anything would be lost to which no person agreed, whatever rule or person asked for it.
+// mayReplace returns the last check before a server's data is replaced. It probes all servers again, and returns an error if
+// anything would be lost that no operator accepted, whether a rule or an operator asked for the rebuild.
 func mayReplace(ctx context.Context, s stepContext) error {
 	order := topology.Replacement{Chain: s.chain, Target: s.step.Server, Source: s.step.Source, Facts: lookAtAll(ctx, s),
 		Saved: s.chain.Retired.Union(s.chain.Burning)}
@@ -64,8 +63,8 @@ func mayReplace(ctx context.Context, s stepContext) error {
 	return fmt.Errorf("%w%w", err, ErrAsks) // the tables stay as they are
 }
 
-// askForTables puts into the facts which tables a clone would bring empty: a look
-// remembers them for some minutes, and a table may be younger than that.
+// askForTables rereads each server's non-InnoDB tables, which a clone would leave empty. A probe caches them for minutes, and may
+// miss a new one.
 func askForTables(ctx context.Context, s stepContext, looks map[string]topology.Facts) error {
 	for _, info := range s.chain.Servers {
 		facts, answers := looks[info.Name]
@@ -82,12 +81,11 @@ func askForTables(ctx context.Context, s stepContext, looks map[string]topology.
 	return nil
 }
 
-// ErrAsks is wrapped by what only a person can resolve: to try again is of no use. It
-// has no text of its own.
+// ErrAsks marks an error that only an operator can resolve, so that a retry is useless. It has no text of its own.
 var ErrAsks = errors.New("")
 
-// hasItsData is nil when a master that is to be opened again, or that others are compared
-// with, holds all that it had committed. After a power cut it may have come back with a new disk.
+// hasItsData returns an error unless the master holds all that it had committed. It runs before a master is reopened or used as a
+// reference: after a power cut it may have come back with a new disk.
 func hasItsData(ctx context.Context, s stepContext, master string, facts topology.Facts) error {
 	info, _ := s.chain.Server(master)
 	looks := map[string]topology.Facts{info.Name: facts}

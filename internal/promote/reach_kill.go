@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// killed has the guard kill mysqld. For a fence that is the better way: statements would commit what waits there, while
-// the next start takes it back. The SQL fence follows unless the kill is certain.
+// killed has the guard kill mysqld. That is the better fence: SQL would commit the waiting transactions, while the next start rolls
+// them back. In a fence plan, the SQL fence follows unless the kill is certain.
 func killed(ctx context.Context, s stepContext) (string, error) {
 	info, server, err := s.named(s.step.Server)
 	if err != nil {

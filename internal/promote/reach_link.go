@@ -9,9 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// leaveRunning starts the receiver again that a step found running and stopped before it failed, and returns the failure.
-// It stays stopped while the relay log drains, so that the next try gets further, and when the server's offer to
-// acknowledge has changed: its old source must not get that.
+// leaveRunning restarts the receiver that a failed step had stopped, and returns the failure. The receiver stays stopped while the relay
+// log drains, so that the next try gets further, and if the server's semi-sync setting has changed: its old source must not see that.
 func leaveRunning(ctx context.Context, server Server, found topology.Facts, failure error) error {
 	if failure == nil || found.Link == nil || found.Link.IO == topology.Off || errors.Is(failure, ErrNotYet) || ctx.Err() != nil {
 		return failure
@@ -24,7 +23,7 @@ func leaveRunning(ctx context.Context, server Server, found topology.Facts, fail
 	return errors.Join(failure, server.StartReceiver(ctx))
 }
 
-// reconnected restarts the receiver alone, so the relay log stays. If its source refuses it, the second restart corrects the link.
+// reconnected restarts only the IO thread, so the relay log stays. If the source refuses it, a second restart corrects the link.
 func reconnected(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.look(ctx)
 	if err != nil || facts.Link == nil {
@@ -52,13 +51,13 @@ func restartReceiver(ctx context.Context, server Server) error {
 
 var errLinkRefused = errors.New("its source refuses the link")
 
-// connected waits a moment for a receiver that was started. A link that the configured password does not help either is
-// a failure, so that its repair is retried with backoff.
+// connected waits briefly for a started receiver to connect. If even the configured password does not help, it fails, so that the
+// repair is retried with backoff.
 func connected(ctx context.Context, s stepContext, server Server) error {
 	return connectedUnless(ctx, s, server, func(topology.Link) bool { return false })
 }
 
-// connectedUnless is connected, but returns errLinkRefused as soon as refused holds.
+// connectedUnless waits briefly for a started receiver to connect, but returns errLinkRefused as soon as refused holds.
 func connectedUnless(ctx context.Context, s stepContext, server Server, refused func(topology.Link) bool) error {
 	for look := 0; ; look++ {
 		facts, err := server.Look(ctx)

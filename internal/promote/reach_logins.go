@@ -6,7 +6,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// freed closes the server if it had to do anything: a later step opens it.
+// freed ends the waiting commits that block logins or a clone. If there were any, the server is left read-only, and a later step
+// opens it.
 func freed(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.look(ctx)
 	switch {

@@ -9,8 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// endLink stops the receiver before the proof: until then the old link may bring in what the new source never had. The proof covers
-// the relay log, which then stays for the new link. Only a relay log that fails it, or that MySQL cannot keep, is executed first.
+// endLink stops the receiver before the check for errant transactions: until then the old link may bring in what the new source never had.
+// The check covers the relay log, which then stays for the new link. Only a relay log that fails it, or that MySQL cannot keep, is
+// executed first.
 func endLink(ctx context.Context, s stepContext, server Server, found topology.Facts) (string, error) {
 	if err := server.StopReceiver(ctx); err != nil {
 		return "", err
@@ -55,7 +56,7 @@ func endLink(ctx context.Context, s stepContext, server Server, found topology.F
 	return note, err
 }
 
-// surplus is that of the step's server over the master as it is now.
+// surplus returns the transactions in the server's relay log that the master lacks now.
 func (s stepContext) surplus(ctx context.Context, facts topology.Facts) (topology.GTIDSet, error) {
 	truth, err := s.truth(ctx)
 	if err != nil {
@@ -65,7 +66,7 @@ func (s stepContext) surplus(ctx context.Context, facts topology.Facts) (topolog
 	return s.chain.Surplus(info, facts, truth), nil
 }
 
-// keepRelayLog fails for an applier that has passed over what it received: the new source would not send that again.
+// keepRelayLog returns an error if the applier has skipped transactions in the relay log: the new source would not send them again.
 func keepRelayLog(ctx context.Context, s stepContext, server Server, facts topology.Facts) error {
 	if !facts.Link.Idle || facts.Link.HoldsBack() {
 		return nil
@@ -93,19 +94,19 @@ func refetch(ctx context.Context, s stepContext, server Server, facts topology.F
 	return note, server.EmptyRelayLog(ctx)
 }
 
-// startsApplier says whether the step starts an applier that does not run. One that stopped without an error is started only by the
-// plans that are about it: the rules ask for them when no person stopped it, or when that was long ago.
+// startsApplier reports whether the step may start a stopped applier. One that was stopped without an error is started only by plans that
+// repair it. The rules ask for those if no operator stopped it, or long ago.
 func (s stepContext) startsApplier(facts topology.Facts) bool {
 	return !facts.Link.ApplierStopped() || slices.Contains([]Kind{Mend, Rejoin, Rebuild}, s.plan.Kind) ||
 		s.plan.Kind == Protect && facts.Link.IO == topology.Off
 }
 
-// needed says that the plan depends on the server's receiver.
+// needed reports whether the plan depends on the server's receiver.
 func (s stepContext) needed() bool {
 	return s.plan.Target == s.step.Server || s.plan.After != nil && s.plan.After.IsAcker(s.step.Server) || s.plan.arms(s.step.Server)
 }
 
-// arms says that the plan makes the named server acknowledge.
+// arms reports whether the plan makes the named server acknowledge.
 func (p Plan) arms(name string) bool {
 	return slices.ContainsFunc(p.Steps, func(step Step) bool { return step.Goal == Armed && step.Server == name })
 }

@@ -33,8 +33,8 @@ func armed(ctx context.Context, s stepContext) (string, error) {
 	return "", setReplicaSemiSync(ctx, server, facts, true)
 }
 
-// attach has a quarantined server receive and acknowledge, because no other server can. It has
-// no proof to give, and is rebuilt once another took over.
+// attach makes a quarantined server replicate and acknowledge, because no other server can. Its GTIDs are not checked, and it
+// is rebuilt once another has taken over.
 func attach(ctx context.Context, s stepContext, server Server, facts topology.Facts, source topology.Server) (string, error) {
 	if !facts.SuperReadOnly {
 		return "", fmt.Errorf("%s is writable: it has to be fenced first", s.step.Server)
@@ -50,8 +50,8 @@ func attach(ctx context.Context, s stepContext, server Server, facts topology.Fa
 	return "follows " + source.Name + " although it is quarantined", server.Follow(ctx, source, s.chain.TLSFor(s.step.Server))
 }
 
-// released lets go the commits that the present ackers had received before they
-// became ackers. A master where nothing waits is left alone.
+// released releases the waiting commits that the present ackers had received before they became ackers. It does nothing if no commit
+// waits.
 func released(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.look(ctx)
 	if err != nil || !facts.Open() || facts.Source.Waiting == 0 || facts.LoginsHeldBy != "" { // then it could not connect
@@ -60,6 +60,7 @@ func released(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("%d commits waited", facts.Source.Waiting), server.Nudge(ctx)
 }
 
+// confirmed commits an empty transaction at the master and waits for its acknowledgements.
 func confirmed(ctx context.Context, s stepContext) (string, error) {
 	server, err := s.subject()
 	if err != nil {
@@ -79,10 +80,9 @@ func disarmed(ctx context.Context, s stepContext) (string, error) {
 	return "", setReplicaSemiSync(ctx, server, facts, false)
 }
 
-// setReplicaSemiSync changes what the server offers, and reconnects its IO thread
-// to make it count. The receiver stops first: were the step broken off in
-// between, a flag that says one thing over a connection that does the other
-// would be taken for done. The SQL thread goes on, so the relay log is never at risk.
+// setReplicaSemiSync switches semi-sync on or off at a replica, and reconnects its IO thread so that it takes effect. The IO thread stops
+// first: after an interruption, a changed flag over the old connection would look like success. The SQL thread keeps running, so the relay
+// log is never at risk.
 func setReplicaSemiSync(ctx context.Context, server Server, facts topology.Facts, on bool) error {
 	if facts.Link == nil {
 		return server.SetReplicaSemiSync(ctx, on)
@@ -96,7 +96,8 @@ func setReplicaSemiSync(ctx context.Context, server Server, facts topology.Facts
 	return server.StartReceiver(ctx)
 }
 
-// closed is the central step of a switchover: from here until writable no client can write.
+// closed returns the central step of a switchover: it makes the old master read-only and waits until the target has executed
+// everything. No client can write until the step writable.
 func closed(ctx context.Context, s stepContext) (string, error) {
 	info, old, err := s.named(s.step.Server)
 	if err != nil {
@@ -131,7 +132,7 @@ func closed(ctx context.Context, s stepContext) (string, error) {
 	return announced, nil
 }
 
-// closeMaster makes the master of a switchover read-only, unless the facts of this moment speak against the switchover.
+// closeMaster makes the master of a switchover read-only, unless fresh probes show a reason against the switchover.
 func closeMaster(ctx context.Context, s stepContext, info topology.Server, old Server) error {
 	seen := lookTogether(ctx, s, []string{s.step.Server, s.step.Source})
 	if err := cmp.Or(seen[s.step.Server].err, seen[s.step.Source].err); err != nil {
@@ -144,7 +145,7 @@ func closeMaster(ctx context.Context, s stepContext, info topology.Server, old S
 	return old.SetSuperReadOnly(ctx, true)
 }
 
-// writable opens the server. If that undoes a switchover, the proxies go on with it at once.
+// writable makes the server writable. If that undoes a switchover, the proxies resume at once.
 func writable(ctx context.Context, s stepContext) (string, error) {
 	note, err := openServer(ctx, s)
 	if err == nil && s.plan.Kind == Switchover && s.step.Server == s.plan.From {
@@ -194,7 +195,7 @@ func openServer(ctx context.Context, s stepContext) (string, error) {
 	return ended, server.SetSuperReadOnly(ctx, false)
 }
 
-// waitsForMore says that commits at the server wait for more acknowledgements than that.
+// waitsForMore reports whether commits at the server wait for more acknowledgements than that.
 func waitsForMore(facts topology.Facts, acks int) bool {
 	if acks == 0 {
 		return facts.Source.Enabled
@@ -202,7 +203,7 @@ func waitsForMore(facts topology.Facts, acks int) bool {
 	return facts.Source.On && facts.Source.Acks > acks
 }
 
-// waitFor has commits at the server wait for this many acknowledgements.
+// waitFor makes commits at the server wait for this many acknowledgements.
 func waitFor(ctx context.Context, server Server, facts topology.Facts, acks int) error {
 	if facts.Source.Enabled == (acks > 0) && (acks == 0 || (facts.Source.On && facts.Source.Acks == acks)) {
 		return nil
@@ -210,8 +211,8 @@ func waitFor(ctx context.Context, server Server, facts topology.Facts, acks int)
 	return server.SetSourceSemiSync(ctx, acks)
 }
 
-// acks comes before the journal when the master is to wait for more, and after it
-// when it is to wait for fewer.
+// acks sets how many acknowledgements the master waits for. It runs before the journal changes if the number grows, and after if
+// it shrinks.
 func acks(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.look(ctx)
 	if err != nil {
@@ -232,7 +233,7 @@ func awake(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("%d events run here now", n), nil
 }
 
-// acksNeeded is how many acknowledgements the server waits for, once this plan is done.
+// acksNeeded returns how many acknowledgements the server waits for, once this plan is done.
 func (s stepContext) acksNeeded() int {
 	chain := s.chain
 	if s.plan.After != nil && s.step.Server == s.plan.Target {
@@ -245,9 +246,8 @@ func published(ctx context.Context, s stepContext) (string, error) {
 	return "", s.Publish(ctx, s.chain.Product)
 }
 
-// firstWrites is the time that the first writes at a new master are given before it is
-// detached and others are moved: those steps sync tables and logs, and commits would
-// queue behind them.
+// firstWrites is how long a new master gets for its first writes before it is detached and replicas are repointed. Those steps sync
+// tables and logs, and commits would queue behind them.
 const firstWrites = 200 * time.Millisecond
 
 func detached(ctx context.Context, s stepContext) (string, error) {

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// saved keeps what the server has and its chain does not, before its data is replaced. The set is computed again,
-// because the server may have got more since the plan was made.
+// saved saves the server's errant transactions before its data is replaced. It computes the set again, because it may have grown
+// since the plan was made.
 func saved(ctx context.Context, s stepContext) (string, error) {
 	if !s.step.Floor.Empty() { // the server does not run, and saved them itself
 		s.note.Errant = s.step.Floor
@@ -78,8 +78,8 @@ func saved(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("%d errant transactions are in %s", errant.Count(), where), nil
 }
 
-// errantAt is what a closed server holds and the master, asked afterwards, does
-// not, or has with another content.
+// errantAt returns the transactions of a read-only server that the master lacks or has with other content. The master is probed
+// afterwards.
 func errantAt(ctx context.Context, s stepContext, info topology.Server, facts topology.Facts) (topology.GTIDSet, error) {
 	_, master, err := s.named(s.chain.Master())
 	if err != nil {
@@ -95,8 +95,8 @@ func errantAt(ctx context.Context, s stepContext, info topology.Server, facts to
 	return s.chain.Errant(info, facts, truth), nil
 }
 
-// cloned replaces the server's data, which takes as long as it takes: while it
-// is under way ErrUnderway is returned, and other repairs may go first.
+// cloned replaces the server's data by a clone. It returns ErrUnderway until that is done, and other repairs may go first
+// meanwhile.
 func cloned(ctx context.Context, s stepContext) (string, error) {
 	if s.step.Server == s.chain.Master() {
 		return "", fmt.Errorf("%s is the master of epoch %d", s.step.Server, s.chain.Epoch)
@@ -150,8 +150,8 @@ func cloned(ctx context.Context, s stepContext) (string, error) {
 	return "", fmt.Errorf("%s begins to clone from %s: %w", s.step.Server, donor.Name, ErrUnderway)
 }
 
-// sole makes sure that no other server has the errant transactions of a rebuilt server before their GTIDs are taken out
-// of use, because afterwards the difference is invisible. A server that cannot be asked is doubted when it returns.
+// sole checks that no other server has a rebuilt server's errant transactions before their GTIDs are burned, because
+// afterwards the difference is invisible. An unreachable server is doubted when it returns.
 func sole(ctx context.Context, s stepContext) (string, error) {
 	set, executed, err := s.retired(ctx, s.step.Server)
 	set = set.Minus(executed) // it does not give them again, as topology.Assessment.Reusable says
@@ -191,7 +191,7 @@ func sole(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("%d GTIDs will be taken out of use", left.Count()), nil
 }
 
-// retired are the GTIDs of errant transactions that the server gave before it was rebuilt.
+// retired returns the GTIDs of the errant transactions that the server created before it was rebuilt, and what it has executed now.
 func (s stepContext) retired(ctx context.Context, name string) (set, executed topology.GTIDSet, err error) {
 	_, server, err := s.named(name)
 	if err != nil {

@@ -8,9 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// harmless reads what a server holds and its chain does not. When it changed nothing,
-// the master will take its GTIDs out of use, and the server stays as it is; else the
-// journal knows from here on that the server is errant.
+// harmless reads a server's errant transactions from its binary log. If they changed nothing, the master will burn their GTIDs and
+// the server stays. Otherwise the journal records that the server is errant.
 func harmless(ctx context.Context, s stepContext) (string, error) {
 	info, server, err := s.named(s.step.Server)
 	if err != nil {
@@ -45,8 +44,8 @@ func harmless(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("%d transactions changed nothing", errant.Count()), nil
 }
 
-// certain is harmless for the next master, without the old one: it must not have rows under
-// GTIDs that all others took out of use.
+// certain returns an error if the next master has rows under GTIDs that all other servers burned. It does not need the old
+// master.
 func certain(ctx context.Context, s stepContext, server Server, doubt topology.GTIDSet) (string, error) {
 	if doubt.Empty() {
 		return "", nil
@@ -61,9 +60,8 @@ func certain(ctx context.Context, s stepContext, server Server, doubt topology.G
 	return fmt.Sprintf("%d transactions changed nothing", doubt.Count()), nil
 }
 
-// changeElsewhere is Change for the other replicas. One of them may have rows under the same GTIDs, and once these are
-// out of use the difference is invisible. A server that cannot be asked has what it got from the server itself, unless
-// the server gives these GTIDs for the second time.
+// changeElsewhere names a data change that another replica has under these GTIDs, or returns "". Once they are burned the difference is
+// invisible. An unreachable replica is taken to have what the step's server has, unless that server used these GTIDs twice.
 func (s stepContext) changeElsewhere(ctx context.Context, set topology.GTIDSet) (string, error) {
 	for _, other := range s.chain.Servers {
 		if other.Name == s.step.Server || other.Name == s.chain.Master() {

@@ -42,7 +42,7 @@ func fetchAgain(ctx context.Context, s stepContext, server Server) (string, erro
 	return fmt.Sprintf("its relay log could not be read: %s sends %d transactions again", s.step.Source, pending.Count()), err
 }
 
-// stillLogged is nil if the step's source can send all that a server with these facts has not executed.
+// stillLogged returns an error if the step's source has purged transactions that a server with these facts has not executed.
 func stillLogged(ctx context.Context, s stepContext, facts topology.Facts) error {
 	_, source, err := s.ends(ctx)
 	if err != nil {
@@ -54,9 +54,9 @@ func stillLogged(ctx context.Context, s stepContext, facts topology.Facts) error
 	return nil
 }
 
-// dropPassedOver follows a drain. An applier passes over what carries its own server_id, and then rests with transactions
-// that it will never execute. Such a relay log is discarded while others hold its content. The step fails all the same,
-// so that the rules see whether the server is left with a gap.
+// dropPassedOver handles a drain that timed out. An applier skips events with its own server_id, and then idles with transactions
+// that it will never execute. Such a relay log is discarded if other servers hold its content. The step still fails, so that the rules see
+// whether a gap is left.
 func dropPassedOver(ctx context.Context, s stepContext, server Server, failure error) error {
 	if !errors.Is(failure, ErrNotYet) || s.plan.Kind.Promotes() {
 		return failure
@@ -77,11 +77,12 @@ func dropPassedOver(ctx context.Context, s stepContext, server Server, failure e
 	return cmp.Or(server.DropRelayLog(ctx), fmt.Errorf("its applier had passed over %s, so its relay log was discarded", pending))
 }
 
-// copiesNeeded is how many other servers must hold a relay log that is discarded: the master and one more, in a chain of two the master.
+// copiesNeeded returns how many other servers must hold a relay log that is discarded: the master and one more, in a chain of two
+// the master.
 func (s stepContext) copiesNeeded() int { return min(2, len(s.chain.Servers)-1) }
 
-// elsewhere returns what the server received and has not executed, without the surplus, or an error unless so many servers hold
-// it too, the master among them. They are given a moment for what is on its way.
+// elsewhere returns the unexecuted part of the server's relay log, without surplus. It fails unless need servers, the master
+// among them, hold that too. It waits briefly for transactions in transit.
 func elsewhere(ctx context.Context, s stepContext, server Server, surplus topology.GTIDSet,
 	need int) (pending topology.GTIDSet, err error) {
 	facts, err := server.Look(ctx)

@@ -17,8 +17,8 @@ const (
 	unblockEvery = time.Second
 )
 
-// unblocking repeats a wait that acknowledged writes depend on, and ends what delays the applier in between: locks of any kind, and
-// a delay. It returns what was ended.
+// unblocking repeats a wait that acknowledged writes depend on. Between tries it removes what blocks the applier: locks of any kind,
+// and a delay. It returns what it removed.
 func unblocking(ctx context.Context, server Server, timeout time.Duration, wait func(time.Duration) error) (string, error) {
 	var notes []string
 	var refused error
@@ -37,7 +37,7 @@ func unblocking(ctx context.Context, server Server, timeout time.Duration, wait 
 	}
 }
 
-// drainNow is drain for a server that a promotion waits for.
+// drainNow drains the relay log of a server that a promotion waits for, and removes locks and delays that block its applier.
 func drainNow(ctx context.Context, server Server, timeout time.Duration) (string, error) {
 	var note string
 	ended, err := unblocking(ctx, server, timeout, func(slice time.Duration) (err error) {
@@ -47,7 +47,7 @@ func drainNow(ctx context.Context, server Server, timeout time.Duration) (string
 	return strings.Trim(ended+", "+note, ", "), err
 }
 
-// executedNow waits as drainNow does for what the server receives at that moment.
+// executedNow starts the applier and waits until the server has executed set, removing locks and delays that block it.
 func executedNow(ctx context.Context, server Server, set topology.GTIDSet, timeout time.Duration) error {
 	if err := server.StartApplier(ctx); err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 // acker's.
 type Readiness []Rehearsal
 
-// Rehearsal is what the rules and the planner do when one server's host is lost.
+// Rehearsal is the result of simulating the loss of one server's host: whether writes would return, and how soon.
 type Rehearsal struct {
 	Server string          `json:"server"`
 	Answer topology.Answer `json:"answer"`
@@ -40,7 +40,7 @@ const (
 	ObstacleNoAcker  Obstacle = "no-acker"  // there would be a master, and no server to acknowledge its commits
 )
 
-// Master is the rehearsal of the loss of the master's host. Its answer is unknown in an empty Readiness.
+// Master returns the rehearsal of the loss of the master's host. Its answer is unknown in an empty Readiness.
 func (r Readiness) Master() Rehearsal {
 	if len(r) == 0 {
 		return Rehearsal{Answer: topology.Unknown}
@@ -48,7 +48,7 @@ func (r Readiness) Master() Rehearsal {
 	return r[0]
 }
 
-// Worst is the first rehearsal whose answer is no, else the first that is unknown, else the master's.
+// Worst returns the first rehearsal whose answer is no, else the first that is unknown, else the master's.
 func (r Readiness) Worst() Rehearsal {
 	for _, answer := range []topology.Answer{topology.No, topology.Unknown} {
 		if i := slices.IndexFunc(r, func(one Rehearsal) bool { return one.Answer == answer }); i >= 0 {
@@ -58,7 +58,7 @@ func (r Readiness) Worst() Rehearsal {
 	return r.Master()
 }
 
-// Against is why the answer is no, and empty for any other answer.
+// Against returns the reason if the answer is no, and "" otherwise.
 func (r Rehearsal) Against() string {
 	if r.Answer != topology.No {
 		return ""
@@ -75,7 +75,7 @@ type Watcher struct {
 	Why    string
 }
 
-// Conditions is what a plan depends on besides the chain and its servers.
+// Conditions is the input of a rehearsal besides the chain and its servers: the watchers, the open plan and the global brake.
 type Conditions struct {
 	Watchers []Watcher
 	// Open is the chain's open plan, nil if there is none.
@@ -84,7 +84,8 @@ type Conditions struct {
 	Braked bool
 }
 
-// Rehearse runs the rules and the planner on the present facts without the master's host, and without each acker's. It is pure.
+// Rehearse simulates the loss of the master's host, and of each acker's, by running the rules and the planner on the present facts. It is
+// pure.
 func Rehearse(p *topology.Assessment, when Conditions) Readiness {
 	master := p.Chain.Master()
 	out := Readiness{rehearse(p, when, master)}
@@ -109,8 +110,8 @@ const (
 	reprobeTime = topology.Duration(time.Second)
 )
 
-// noticeTime is how long after a rule fits the plan is made: the first unanswered ping is sent up to one period after the loss, and
-// the leader judges once in a period.
+// noticeTime estimates the delay between a rule matching and its plan being made: the first unanswered ping is sent up to one period after
+// the loss, and the leader judges once a period.
 func noticeTime(p *topology.Assessment, when Conditions, left []Watcher) topology.Duration {
 	took := 2 * p.Chain.Policy.ProbeEvery
 	if when.Open != nil || slices.ContainsFunc(p.Chain.Servers, func(s topology.Server) bool { return p.Stuck(s.Name) }) {
@@ -165,7 +166,7 @@ func rehearse(p *topology.Assessment, when Conditions, name string) Rehearsal {
 	return r
 }
 
-// changesAcks says that the plan changes how many acknowledgements the master waits for, or takes an acker away.
+// changesAcks reports whether the plan changes how many acknowledgements the master waits for, or takes an acker away.
 func changesAcks(chain topology.Chain, plan Plan) bool {
 	return slices.ContainsFunc(plan.Steps, func(s Step) bool { return s.Goal == Acks || s.Goal == Disarmed && chain.IsAcker(s.Server) })
 }
@@ -189,7 +190,7 @@ func hostOf(p *topology.Assessment, when Conditions, server topology.Server) (lo
 	return loss, left
 }
 
-// allowed asks what the controller asks before it proposes a failover, or another acker.
+// allowed answers no if the mode, a pause or the brake would keep the controller from a failover or a change of ackers.
 func allowed(chain topology.Chain, now time.Time, when Conditions, ofMaster bool) Rehearsal {
 	action := topology.Reform
 	if ofMaster {
@@ -234,7 +235,7 @@ func majority(all, left []Watcher, lost string) Rehearsal {
 		strings.Join(reasons, ", watcher "))
 }
 
-// recovery lets time pass after the loss until the rules ask for the plan that brings writes back, and then goes through its steps.
+// recovery advances time after the loss until the rules ask for a plan that brings writes back, and then simulates its steps.
 func recovery(p *topology.Assessment, loss topology.HostLoss) (r Rehearsal) {
 	if slices.Contains(loss.Servers, p.Chain.Master()) {
 		loss.Servers = union([]string{p.Chain.Master()}, loss.Servers...)
@@ -275,8 +276,8 @@ func noPlan(p *topology.Assessment, v topology.Verdict, lost string) Rehearsal {
 	return no(ObstacleServers, "%s", cmp.Or(v.Cause, v.Why))
 }
 
-// noFailover says why no server would be promoted if mysqld at the master ended now and failoverd were allowed to act. It is empty
-// if one would, or if that is not known.
+// noFailover returns why no server would be promoted if mysqld at the master ended now and failoverd were allowed to act. It is
+// empty if one would, or if that is not known.
 func noFailover(p *topology.Assessment) string {
 	if p.Unprobed() != "" {
 		return ""

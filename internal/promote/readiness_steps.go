@@ -11,7 +11,8 @@ import (
 // reformTime is what it takes to give the master another acker (docs/figures.md).
 const reformTime = topology.Duration(300 * time.Millisecond)
 
-// carryOut says whether the plan would bring writes back, and how soon. now has the present facts, and after those without the host.
+// carryOut predicts whether the plan would bring writes back, and how soon. now has the present facts, and after those without the
+// lost host.
 func carryOut(now, after *topology.Assessment, plan Plan) Rehearsal {
 	var receiving topology.Duration
 	for _, step := range plan.Steps[:min(plan.Commit+1, len(plan.Steps))] {
@@ -47,8 +48,8 @@ func carryOut(now, after *topology.Assessment, plan Plan) Rehearsal {
 	return Rehearsal{Answer: topology.Yes, Repair: took + receiving}
 }
 
-// keepsSurplus says why the next acker could not follow the target if it had received more from the old master. It is delayed or
-// stopped, so the target is not fed from it, and its relay log has to be fetched again: see refetch.
+// keepsSurplus returns why the next acker could not replicate from the target if it had received more from the old master, or "". It
+// is delayed or stopped, so it does not feed the target, and its relay log must be fetched again: see refetch.
 func keepsSurplus(p *topology.Assessment, plan Plan) string {
 	i := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Armed })
 	if i < 0 {
@@ -72,8 +73,8 @@ func keepsSurplus(p *topology.Assessment, plan Plan) string {
 	return ""
 }
 
-// nextAckerTime is how long a failover may wait for a replica of the old master that is to acknowledge: what only that one has received,
-// the target gets as it executes it.
+// nextAckerTime returns the next acker, if it replicates from the old master, and how long a failover may wait for it. It must execute
+// what only it has received before the target can fetch that.
 func nextAckerTime(p *topology.Assessment, plan Plan) (server string, took topology.Duration) {
 	for _, s := range p.Chain.Servers {
 		if facts, _ := p.Facts(s.Name); plan.arms(s.Name) && follows(p, s.Name, plan.From) && !facts.Link.HoldsBack() {
@@ -83,7 +84,7 @@ func nextAckerTime(p *topology.Assessment, plan Plan) (server string, took topol
 	return "", 0
 }
 
-// inVain says that the plan is a failover without loss that would not get to its end.
+// inVain reports whether the plan is a lossless failover with a step that would be blocked.
 func inVain(c topology.Case, plan *Plan) bool {
 	if plan == nil || plan.Kind != Failover || plan.Loss != nil {
 		return false
@@ -92,8 +93,8 @@ func inVain(c topology.Case, plan *Plan) bool {
 	return slices.ContainsFunc(plan.Steps[:plan.Commit], func(s Step) bool { return !s.Lenient && blocked(p, s) != "" })
 }
 
-// blocked says why the step would not reach its goal, and is empty if it would. A server that answers is not thereby one that can
-// be stopped, moved or written to.
+// blocked returns why the step would not reach its goal, or "". A server may answer and still be impossible to stop, repoint or write
+// to.
 func blocked(p *topology.Assessment, step Step) string {
 	switch step.Goal {
 	case Revoked:
@@ -134,7 +135,8 @@ func replicationRefused(p *topology.Assessment, source string) string {
 	return ""
 }
 
-// purgedBefore says that the step's server cannot replicate from its source, which has no binary log of what the server lacks.
+// purgedBefore returns why the step's server cannot replicate from its source if that has purged what the server lacks, and ""
+// otherwise.
 func purgedBefore(p *topology.Assessment, step Step) string {
 	replica, _ := p.Facts(step.Server)
 	source, _ := p.Facts(step.Source)
@@ -144,8 +146,8 @@ func purgedBefore(p *topology.Assessment, step Step) string {
 	return step.Server + " lacks transactions that " + step.Source + " has in no binary log, and could not acknowledge for it"
 }
 
-// unmovable says that the step's server cannot be counted on to change its source, for its applier cannot execute the relay log. MySQL
-// would drop that, or it may hold what the next master never gets: see endLink.
+// unmovable returns why the step's server may be unable to change its source, or "": its applier cannot execute the relay log. MySQL
+// would drop that log, or it may hold what the next master never gets: see endLink.
 func unmovable(p *topology.Assessment, step Step) string {
 	if !p.Stuck(step.Server) || follows(p, step.Server, step.Source) {
 		return ""

@@ -60,7 +60,7 @@ func (r Request) Plan(c topology.Case, actor, reason string) (*Plan, error) {
 	return nil, nil
 }
 
-// Replaces says whether the request may end the open plan. If not, it has to wait for that plan's end.
+// Replaces reports whether the request may abort the open plan. If not, it must wait until that plan ends.
 func (r Request) Replaces(open Progress) bool {
 	switch r.Verb {
 	case VerbModeAuto, VerbResume, VerbBrakeWatch, VerbBrakeOff:
@@ -90,7 +90,7 @@ func Accepted(c topology.Case, open *Progress, candidates ...Request) *Request {
 	return nil
 }
 
-// Command is the command line. A person puts a reason in the place of TEXT.
+// Command returns the request's command line, with "--reason TEXT" if it needs a reason.
 func (r Request) Command() string {
 	if slices.Contains([]Verb{VerbFailover, VerbMarkDead, VerbMaintenance, VerbBrakeOff}, r.Verb) || r.AcceptLoss {
 		return r.Line() + " --reason TEXT"
@@ -98,10 +98,10 @@ func (r Request) Command() string {
 	return r.Line()
 }
 
-// DryRun is the command line that shows the plan and changes nothing.
+// DryRun returns the command line that shows the plan and changes nothing.
 func (r Request) DryRun() string { return r.Line() + " --dry-run" }
 
-// Line is the command line without a reason.
+// Line returns the command line without a reason.
 func (r Request) Line() string {
 	words := []string{"failoverd"}
 	switch r.Verb {

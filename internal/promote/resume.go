@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Course is what to do with an open plan.
+// Course is the decision about an open plan: go on, abort, and so on.
 type Course string
 
 // The courses.
@@ -31,13 +31,12 @@ const (
 // rebuildTimeout is how long a server that restarts with its new data may be away.
 const rebuildTimeout = topology.Duration(time.Minute)
 
-// GivesWay begins the reason with which a rebuild makes room for another repair. Programs
-// of the first release know by it that nothing failed.
+// GivesWay starts the abort reason of a rebuild that yields to another repair. Programs of the first release tell by it that nothing
+// failed.
 const GivesWay = "gives way: "
 
-// Yields says whether an open plan may be broken off in the midst of a step, for
-// something more urgent that came up: everything but an opening, and what a failover
-// does before one. What is left to do after one is left to repairs as well.
+// Yields reports whether the open plan may be interrupted mid-step for something more urgent. It may not during an undo, during a failover
+// until its target is writable, or in a switchover's commit step. Repairs finish what an interrupted plan leaves.
 func (p Progress) Yields() bool {
 	switch {
 	case p.Undoing:
@@ -48,8 +47,8 @@ func (p Progress) Yields() bool {
 	return p.Plan.Kind == Switchover && !p.MayHaveOpened()
 }
 
-// Resume says what to do with an open plan, given a fresh look. It is pure. failed
-// is the error of the latest try of the plan's next step, empty before one.
+// Resume decides whether an open plan goes on, given fresh probes. It is pure. failed is the error of the last try of the plan's next
+// step, empty before the first.
 func Resume(c topology.Case, open Progress, failed string) (Course, string) {
 	plan := open.Plan
 	switch {
@@ -69,8 +68,8 @@ func Resume(c topology.Case, open Progress, failed string) (Course, string) {
 	return GoOn, ""
 }
 
-// resumeSwitchover: until the next master is opened there is nothing to lose, and a
-// repair that lets commits go on, or a failover, is worth more than a handover.
+// resumeSwitchover decides about a switchover whose target is not writable yet. Aborting loses nothing, so a failure, a failover or a
+// repair that unblocks commits aborts it.
 func resumeSwitchover(c topology.Case, failed string) (Course, string) {
 	if failed != "" {
 		return Abort, failed
@@ -84,8 +83,8 @@ func resumeSwitchover(c topology.Case, failed string) (Course, string) {
 	return GoOn, ""
 }
 
-// resumeUndo handles a master that died or lost its data while it was to be opened again, or fenced, or that a person
-// replaced meanwhile: waiting for it would never end. No other server was opened, so the chain is judged as it is.
+// resumeUndo decides about a plan that is being undone. It aborts the undo if the old master died, lost its data or was replaced by an
+// operator, because waiting would never end. No other server was made writable, so the chain is judged as it is.
 func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) {
 	if failed == "" {
 		return GoOn, ""
@@ -99,10 +98,9 @@ func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) 
 	return GoOn, ""
 }
 
-// resumeFailover: nothing was opened, so a master that is back is the better one
-// when the target cannot be made ready. One that came back with less than its
-// acker is why the plan was made, and no reason to leave it. What a person asked
-// for goes on for as long as the target is given before it rests.
+// resumeFailover decides about a failover whose step failed before the target became writable. If the target cannot be made ready, an old
+// master that is back is preferred, unless it came back with less than its acker. An operator's failover goes on until its target is put
+// into backoff.
 func resumeFailover(c topology.Case, open Progress, failed string) (Course, string) {
 	p, plan := c.Digest(), open.Plan
 	switch {
@@ -137,8 +135,8 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 	return GoOn, ""
 }
 
-// resumeUnkilled: a guard is lost with its host. The same failover then goes on when one without a guard would begin, so
-// that hooks and people see one.
+// resumeUnkilled decides about a failover whose kill step failed, as when the guard is lost with its host. The same failover goes on
+// when one without a guard would begin, so that hooks and operators see only one.
 func resumeUnkilled(c topology.Case, plan Plan, failed string) (Course, string) {
 	c.Guarded = nil
 	p := c.Digest()
@@ -151,15 +149,15 @@ func resumeUnkilled(c topology.Case, plan Plan, failed string) (Course, string) 
 	return Abort, fmt.Sprintf("%s is not known to be killed (%s): it is judged as a master without a guard", plan.From, failed)
 }
 
-// better says that another heir would be promoted by now: the plan's own was lost
-// or turned out not to be whole. A drain that advances is not given up for one that only comes first.
+// better reports whether another server would be promoted by now, because the plan's target was lost or is incomplete. A drain
+// that makes progress is not abandoned for a server that merely ranks first.
 func better(p *topology.Assessment, plan Plan) bool {
 	target, _ := p.Target()
 	return target != "" && target != plan.Target && !p.KeepsTarget(plan.Target, target)
 }
 
-// resumeRepair: a repair that fails is dropped, the rules ask again for what is
-// still wrong; and a repair never stands in the way of a failover.
+// resumeRepair decides about a plan that promotes no server. A failed repair is dropped, and the rules ask again if needed. A repair never
+// blocks a failover.
 func resumeRepair(c topology.Case, open Progress, failed string) (Course, string) {
 	if failed != "" {
 		return Abort, failed
@@ -193,8 +191,8 @@ func missedIn(c topology.Case, open Progress) string {
 	return ""
 }
 
-// giveWay: not for a plan that waits for the end of a pause. A person may have asked for the rebuild, and the rules
-// would not plan it again.
+// giveWay decides whether a rebuild yields to another repair. It does not yield to one that a pause forbids. An operator's rebuild
+// yields only if its clone has begun or writes are at risk, because the rules would not plan it again.
 func giveWay(c topology.Case, open Progress) (Course, string) {
 	p := c.Digest()
 	due := p.Due()
@@ -210,8 +208,8 @@ func giveWay(c topology.Case, open Progress) (Course, string) {
 	return GoOn, ""
 }
 
-// resumeOpened: past the point of no return the chain as it will be is judged; if
-// its master died in its turn, there is nothing to finish here.
+// resumeOpened decides about a promotion past its point of no return. It judges the chain as it will be, and supersedes the plan if the
+// new master has died too.
 func resumeOpened(c topology.Case, open Progress, failed string) (Course, string) {
 	was := "was opened"
 	switch {

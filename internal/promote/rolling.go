@@ -69,12 +69,12 @@ const (
 	RestartDone      RestartStage = "done"       // it is in rotation and has caught up
 )
 
-// Unfinished says that it runs or can be resumed. It is false for nil.
+// Unfinished reports whether the rolling restart is running or can be resumed. It is false for nil.
 func (r *Rolling) Unfinished() bool {
 	return r != nil && (r.State == RollingRunning || r.State == RollingStopped)
 }
 
-// Current is the first restart that is not done.
+// Current returns the first restart that is not done.
 func (r Rolling) Current() (Restart, bool) {
 	at := slices.IndexFunc(r.Servers, func(s Restart) bool { return s.Stage != RestartDone })
 	if at < 0 {
@@ -83,8 +83,8 @@ func (r Rolling) Current() (Restart, bool) {
 	return r.Servers[at], true
 }
 
-// OrderFor is the order that the named server's guard may carry out, 0 for none. The server must be in the maintenance of
-// this rolling restart, and no write may depend on it.
+// OrderFor returns the ID of the restart request that the named server's guard may carry out, or 0. The server must be in this rolling
+// restart's maintenance, and no write may depend on it.
 func (r *Rolling) OrderFor(chain topology.Chain, name string) uint64 {
 	if r == nil || r.State != RollingRunning || r.Out != name || r.Epoch != chain.Epoch || chain.Master() == name || chain.IsAcker(name) {
 		return 0

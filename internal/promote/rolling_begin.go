@@ -11,9 +11,8 @@ import (
 // GuardFaults says, by server, why its guard cannot restart it. A server without an entry can be restarted.
 type GuardFaults map[string]string
 
-// ForRolling returns the order of a rolling restart, or a Refusal with every reason against it. When last has stopped,
-// the result resumes it: a server that has restarted since last began is not restarted again. The notes are for the
-// person who confirms it.
+// ForRolling plans a rolling restart, or returns a Refusal with every reason against it. If last has stopped, the result resumes it and
+// skips servers that have restarted since. The notes are for the operator who confirms it.
 func ForRolling(c topology.Case, guards GuardFaults, last *Rolling) (r Rolling, notes []string, err error) {
 	p, chain := c.Digest(), c.Chain
 	r = Rolling{Began: c.Now.UTC()}
@@ -64,7 +63,7 @@ func ForRolling(c topology.Case, guards GuardFaults, last *Rolling) (r Rolling, 
 	return r, append(notes, rollingNotes(p, r)...), nil
 }
 
-// restartOrder has the restarts of known that have happened, then the slaves, the dump slaves, the candidate and the master.
+// restartOrder orders the restarts: those of known that have happened, then the slaves, the dump slaves, the candidate and the master.
 func restartOrder(p *topology.Assessment, known []Restart) []Restart {
 	var happened, pending []Restart
 	for _, s := range known {
@@ -85,7 +84,7 @@ func restartOrder(p *topology.Assessment, known []Restart) []Restart {
 	return append(happened, pending...)
 }
 
-// heirOf is the heir of an earlier request while that can become the candidate, else the candidate.
+// heirOf returns the target chosen earlier if that can still become the candidate, and otherwise the candidate.
 func heirOf(p *topology.Assessment, earlier string) string {
 	if _, err := ForRaise(p.Case, earlier, "", ""); err == nil {
 		return earlier
@@ -115,7 +114,8 @@ func rollingNotes(p *topology.Assessment, r Rolling) (notes []string) {
 	return notes
 }
 
-// hindrances are the states that only a person or a rebuild ends. own is the server that the rolling restart holds in maintenance.
+// hindrances lists the states that block a rolling restart until an operator or a rebuild ends them. own is the server that the
+// rolling restart itself holds in maintenance.
 func hindrances(p *topology.Assessment, own string) (reasons []string) {
 	chain := p.Chain
 	if may, why := chain.MayAct(p.Now, topology.Rejoin); !may {
@@ -134,7 +134,7 @@ func hindrances(p *topology.Assessment, own string) (reasons []string) {
 	return reasons
 }
 
-// pending are the servers that have not restarted yet.
+// pending returns the servers that have not restarted yet.
 func (r Rolling) pending() (names []string) {
 	for _, s := range r.Servers {
 		if s.Stage != RestartSeen && s.Stage != RestartDone {
@@ -144,8 +144,8 @@ func (r Rolling) pending() (names []string) {
 	return names
 }
 
-// unwell says what the chain lacks to be healthy, and as protected as its policy asks. What a pending restart can cure
-// does not count. After its restart, a server must meet every requirement.
+// unwell lists why the chain is not healthy, or less protected than its policy asks. Faults that a pending restart can fix do not
+// count. After its restart, a server must meet every requirement.
 func (r Rolling) unwell(p *topology.Assessment) (reasons []string) {
 	explain := fmt.Sprintf("see \"failoverd explain %s\"", p.Chain.Product)
 	v := p.JudgeCured(r.pending())

@@ -71,7 +71,7 @@ func (r Rolling) Move(p *topology.Assessment, guards GuardFaults, waited time.Du
 // lagging are the alerts that a server causes while it catches up, also at the servers behind it.
 var lagging = []topology.RuleName{topology.RuleReplicaBehind, topology.RuleFailoverSlow}
 
-// problems are the reasons to stop at once. An alert about the server that restarts is given the timeout to pass.
+// problems lists the reasons to stop the rolling restart at once. An alert about the restarting server is given the timeout to clear.
 func (r Rolling) problems(p *topology.Assessment, s Restart) []string {
 	problems := hindrances(p, r.Out)
 	if p.Chain.Epoch != r.Epoch {
@@ -126,8 +126,8 @@ func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, 
 	return Move{Next: r.with(s)}
 }
 
-// Confirm returns the rolling restart with the current order confirmed, or the reason why the guard may not carry it out
-// now. The case has to be fresh.
+// Confirm confirms the current restart request to the guard and returns the updated state, or why the guard may not restart the server
+// now. c must be fresh.
 func (r Rolling) Confirm(c topology.Case) (confirmed *Rolling, against string) {
 	p := c.Digest()
 	s, _ := r.Current()
@@ -143,7 +143,7 @@ func (r Rolling) Confirm(c topology.Case) (confirmed *Rolling, against string) {
 	return r.At(RestartConfirmed), ""
 }
 
-// against says why the server may not leave rotation, or be restarted, now. It is empty when it may.
+// against returns why the server may not leave rotation, or be restarted, now. It is empty when it may.
 func (r Rolling) against(p *topology.Assessment, s Restart) string {
 	switch reasons := r.unwell(p); {
 	case p.Backups.Taking == s.Server:
@@ -158,7 +158,7 @@ func (r Rolling) against(p *topology.Assessment, s Restart) string {
 	return ""
 }
 
-// notBack says what a restarted server still lacks, empty when the next one may follow.
+// notBack returns what a restarted server still lacks, or "" if the next restart may begin.
 func (r Rolling) notBack(p *topology.Assessment, s Restart) string {
 	if reasons := r.unwell(p); len(reasons) > 0 {
 		return s.Server + " has restarted, but " + reasons[0]
@@ -183,13 +183,13 @@ func (r Rolling) notBack(p *topology.Assessment, s Restart) string {
 	return ""
 }
 
-// proved says that the restart is not noted yet, and that another run of mysqld answers.
+// proved reports whether a new run of mysqld answers, and the restart is not recorded yet.
 func (s Restart) proved(p *topology.Assessment) bool {
 	now := processOf(p, s.Server)
 	return s.Stage != RestartSeen && s.Stage != RestartDone && now != "" && now != s.Process
 }
 
-// seen returns the restart as it is noted once it is proved.
+// seen returns the restart at stage RestartSeen, with the GTIDs that the server must catch up to.
 func (s Restart) seen(p *topology.Assessment) Restart {
 	s.Stage, s.Owes = RestartSeen, p.Chain.HighWater
 	if master, _ := p.Facts(p.Chain.Master()); master != nil {
@@ -198,7 +198,7 @@ func (s Restart) seen(p *topology.Assessment) Restart {
 	return s
 }
 
-// processOf is the run of mysqld that answers, empty when that is not known.
+// processOf identifies the run of mysqld that answers at the named server. It is empty if that is not known.
 func processOf(p *topology.Assessment, name string) string {
 	if facts, _ := p.Facts(name); facts != nil && p.Up(name) {
 		return facts.Process
@@ -206,7 +206,7 @@ func processOf(p *topology.Assessment, name string) string {
 	return ""
 }
 
-// planned makes a planner's result a move. A refusal is waited out.
+// planned returns the next move: run the plan, or wait if it was refused.
 func (r Rolling) planned(plan *Plan, err error) Move {
 	if err != nil {
 		return Move{Waits: err.Error()}

@@ -20,7 +20,7 @@ var ErrUnreachable = errors.New("unreachable")
 type Server interface {
 	// Look gathers the full facts.
 	Look(ctx context.Context) (topology.Facts, error)
-	// Position is the server's UUID and what it has executed, for a twentieth of what a look costs.
+	// Position is the server's UUID and what it has executed, for a twentieth of what a probe costs.
 	Position(ctx context.Context) (uuid string, executed topology.GTIDSet, err error)
 	// Logged is Position with the commits that are in the binary log and not finished: replicas may have them already.
 	Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error)
@@ -70,7 +70,7 @@ type Server interface {
 	// commits that it had received before: those wait until a later one is
 	// acknowledged, and then are let go with it.
 	Nudge(ctx context.Context) error
-	// ForeignTables asks for Facts.ForeignTables now; a look may tell what was some
+	// ForeignTables asks for Facts.ForeignTables now; a probe may tell what was some
 	// minutes ago.
 	ForeignTables(ctx context.Context) ([]string, error)
 	// Clone replaces all data of the server by a copy of the donor's, and restarts
@@ -109,7 +109,7 @@ type Server interface {
 // ErrNotYet says that a wait ended before its condition held.
 var ErrNotYet = errors.New("not yet")
 
-// World is the servers of the chain that a plan is about, and the means to wait.
+// World is what steps need from outside: the chain's servers, the publisher, proxies, guards, the object store and a way to wait.
 type World interface {
 	// Server returns the server by its name in the inventory.
 	Server(s topology.Server) Server

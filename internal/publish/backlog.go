@@ -7,20 +7,20 @@ import (
 	"time"
 )
 
-// backlog is what a Publisher knows: pure, so that every order of events can be
-// tried without a store.
+// backlog is a Publisher's state: the requested changes, and the configs not yet stored. It does no I/O, so tests can try any order of
+// events.
 type backlog struct {
 	want   Input // what was asked for since newest was last in the store
 	asked  Input // the last call's, also when it is stored
 	newest *Head // the newest document announced; nil if none
-	// stored is what the store's head was when last looked at; nil if not known.
+	// stored is the store's head at the last read; nil if not known.
 	stored *stored
 	// unstored are the documents rendered here and not yet in the store, oldest
 	// first.
 	unstored []*Head
 }
 
-// stored is the store's head, or that there is none.
+// stored is the result of reading a config object from a store: its content and ETag, or that there is none.
 type stored struct {
 	head *Head // nil: none
 	etag string
@@ -28,10 +28,10 @@ type stored struct {
 	alien []byte
 }
 
-// maxUnstored bounds what is kept for the history while the store is away.
+// maxUnstored limits the configs that are kept for the history while the store is unavailable.
 const maxUnstored = 100
 
-// merged is want with in's word on top.
+// merged returns the pending input b.want with the changes of in applied.
 func (b *backlog) merged(in Input) Input {
 	want := Input{
 		Products:    maps.Clone(b.want.Products),
@@ -58,7 +58,7 @@ func (b *backlog) merged(in Input) Input {
 	return want
 }
 
-// next renders want. It returns newest itself when that says so already.
+// next renders the next config from want. It returns b.newest itself if that already has this content.
 func (b *backlog) next(want Input, key PrivateKey, now time.Time) (*Head, error) {
 	base := b.base(want.Remove)
 	if b.newest == nil || base == b.newest {
@@ -78,8 +78,7 @@ func (b *backlog) next(want Input, key PrivateKey, now time.Time) (*Head, error)
 	return head, head.Document.Supersedes(b.newest.Document)
 }
 
-// base is the document that the next one follows: the newest, as long as it can
-// be put on top of the store's head as it is, or else that head.
+// base returns the config on which the next one is built: b.newest if it can replace the store's head as it is, and else that head.
 func (b *backlog) base(remove []string) *Head {
 	switch {
 	case b.stored == nil || b.stored.head == nil:
@@ -91,10 +90,8 @@ func (b *backlog) base(remove []string) *Head {
 	}
 }
 
-// newestFollows reports whether newest is head, or can be put in its place
-// without a trace lost: it is newer, drops no product that was not meant to go,
-// and its chain of hashes leads to head through documents that go to the history
-// with it.
+// newestFollows reports whether b.newest is head or can replace it without loss: it is newer, drops only the products in remove, and its
+// hash chain leads to head through configs that go to the history with it.
 func (b *backlog) newestFollows(head *Head, remove []string) bool {
 	if b.newest.Hash == head.Hash {
 		return true
@@ -116,7 +113,7 @@ func (b *backlog) newestFollows(head *Head, remove []string) bool {
 	return previous == head.Hash
 }
 
-// takeUp makes the replicated state's document the newest if it is newer, and says whether.
+// takeUp makes last, the config in the replicated state, the newest one if it is newer. It reports whether it did.
 func (b *backlog) takeUp(last *Head) bool {
 	if last == nil || b.newest != nil && last.Document.Supersedes(b.newest.Document) != nil {
 		return false
@@ -125,7 +122,7 @@ func (b *backlog) takeUp(last *Head) bool {
 	return true
 }
 
-// add records a document that was rendered and announced.
+// add records a rendered and announced config as the newest, and as not yet stored.
 func (b *backlog) add(head *Head) {
 	b.newest = head
 	b.unstored = append(slices.Clone(b.unstored), head)
@@ -134,8 +131,8 @@ func (b *backlog) add(head *Head) {
 	}
 }
 
-// follow has the next document come after head, which was found in a further store: its version is higher, and it names
-// the products that only head knows, or knows better.
+// follow makes the next config supersede head, which was found in a mirror store: it gets a higher version, and the products that only
+// head has, or has at a higher epoch.
 func (b *backlog) follow(head *Head) {
 	want := b.merged(Input{LastVersion: head.Document.Version})
 	var newest Document
@@ -155,7 +152,7 @@ func (b *backlog) follow(head *Head) {
 	b.want = want
 }
 
-// nowStored records the store's head; what is in its history is let go.
+// nowStored records the store's current head, and drops the pending configs that are now in its history.
 func (b *backlog) nowStored(s *stored) {
 	b.stored = s
 	if s.head == nil {
@@ -168,12 +165,12 @@ func (b *backlog) nowStored(s *stored) {
 	}
 }
 
-// resign forgets what was asked for and never stored.
+// resign discards all pending input and unstored configs.
 func (b *backlog) resign() {
 	b.want, b.asked, b.unstored = Input{}, Input{}, nil
 }
 
-// storedIs reports whether the store's head is known to be this one.
+// storedIs reports whether the store is known to have head as its current config.
 func (b *backlog) storedIs(head *Head) bool {
 	return b.stored != nil && b.stored.head != nil && bytes.Equal(b.stored.head.Bytes, head.Bytes)
 }

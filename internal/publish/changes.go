@@ -12,28 +12,28 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// A reader that has the last document gets the next one as what changed: compressed by zstd with the last one as
-// dictionary (RFC 9842). It is signed as a whole all the same.
+// A client that has the last document gets the next one as a delta: compressed by zstd with the last one as
+// dictionary (RFC 9842). The signature still covers the whole document.
 const (
-	// DictionaryHeader has the SHA-256 of the document that the reader has.
+	// DictionaryHeader carries the SHA-256 of the config that the client already has.
 	DictionaryHeader = "Available-Dictionary"
-	// ChangesEncoding is the content encoding of the answer.
+	// ChangesEncoding is the Content-Encoding of a delta response.
 	ChangesEncoding = "dcz"
-	// changesFrom is the size from which a document is worth it. Smaller ones travel faster than they are compressed.
+	// changesFrom is the smallest config for which a delta is used. Smaller ones are sent faster than they are compressed.
 	changesFrom = 64 << 10
 )
 
-// changesMagic begins the body; the hash of the dictionary follows.
+// changesMagic begins a delta response. The SHA-256 of the base config follows.
 var changesMagic = []byte("\x5e\x2a\x4d\x18\x20\x00\x00\x00")
 
-// changes compresses what comes after a document.
+// changes compresses the next config with zstd, with the previous config as the dictionary.
 type changes struct {
 	from    [sha256.Size]byte
 	encoder *zstd.Encoder
 }
 
-// changesAfter prepares for the document that comes after this one. It takes a twentieth of a second for a megabyte, and
-// saves it when there is no time for it.
+// changesAfter returns an encoder for deltas against head. It loads the dictionary in advance, which takes 50 ms for a megabyte, so
+// that a failover does not wait for that.
 func changesAfter(head *Head) (*changes, error) {
 	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderDictRaw(0, head.Bytes), zstd.WithEncoderConcurrency(1),
 		zstd.WithWindowSize(2*MaxBytes), zstd.WithLowerEncoderMem(true))
@@ -44,12 +44,12 @@ func changesAfter(head *Head) (*changes, error) {
 	return &changes{from: sha256.Sum256(head.Bytes), encoder: encoder}, nil
 }
 
-// to returns the body of an answer with the next document.
+// to returns next as a delta, for the body of an HTTP response.
 func (c *changes) to(next *Head) []byte {
 	return c.encoder.EncodeAll(next.Bytes, append(bytes.Clone(changesMagic), c.from[:]...))
 }
 
-// AskForChanges says in a request that the reader has that document, if it is long enough to matter.
+// AskForChanges sets the headers that request the next config as a delta against has. It does nothing for a small config.
 func AskForChanges(r *http.Request, has []byte) {
 	if len(has) < changesFrom {
 		return
@@ -61,14 +61,14 @@ func AskForChanges(r *http.Request, has []byte) {
 
 func dictionary(sum []byte) string { return ":" + base64.StdEncoding.EncodeToString(sum) + ":" }
 
-// takesChanges says whether a request asks for the changes since the document with that hash.
+// takesChanges reports whether r accepts a delta against the config whose SHA-256 is from.
 func takesChanges(r *http.Request, from []byte) bool {
 	return strings.Contains(r.Header.Get("Accept-Encoding"), ChangesEncoding) && r.Header.Get(DictionaryHeader) == dictionary(from)
 }
 
 var errChanges = errors.New("the changes are not to the config that is here")
 
-// ApplyChanges returns the document that an answer in ChangesEncoding has.
+// ApplyChanges rebuilds the full config from the base config has and a response body in ChangesEncoding.
 func ApplyChanges(has, answer []byte) ([]byte, error) {
 	sum := sha256.Sum256(has)
 	body, ok := bytes.CutPrefix(answer, append(bytes.Clone(changesMagic), sum[:]...))

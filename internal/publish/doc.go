@@ -57,7 +57,7 @@
 // A document replaces another only if its version is higher and no product's
 // epoch is lower (see Document.Supersedes).
 //
-// While the store is away the leader goes on rendering, and its watchers serve
+// While the store is down the leader goes on rendering, and its watchers serve
 // the signed bytes from a Feed. For versions to stay unique then, the leader
 // commits each version to the replicated state before the document is visible
 // (Options.Announce), and a new leader starts above the last committed one

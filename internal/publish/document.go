@@ -23,16 +23,15 @@ const APIVersion = "failoverd/v1"
 const MaxBytes = 4 << 20
 
 var (
-	// ErrMalformed says that bytes are no document this version can read.
+	// ErrMalformed means that the bytes are not a config that this release can read.
 	ErrMalformed = errors.New("malformed config document")
-	// ErrOld says that a document is not newer than the present one.
+	// ErrOld means that a config is not newer than the current one.
 	ErrOld = errors.New("not newer")
-	// ErrEpochBehind says that a product's epoch would decrease: the document's publisher did not know that product's
-	// last promotion.
+	// ErrEpochBehind means that a product's epoch would decrease: the config's publisher did not know of the last promotion.
 	ErrEpochBehind = errors.New("epoch behind")
 )
 
-// Document is the global config. See the package comment for its JSON.
+// Document is the published config: the writer and readers of every product. The package comment shows its JSON.
 type Document struct {
 	APIVersion  string             `json:"apiVersion"`
 	Version     uint64             `json:"version"`     // from 1
@@ -42,7 +41,7 @@ type Document struct {
 	Zones       []string           `json:"zones"`
 }
 
-// Product is one product's chain as its clients need to know it.
+// Product is one product's entry in the published config: its epoch and its servers.
 type Product struct {
 	Epoch     uint64   `json:"epoch"`     // grows with each promotion
 	State     string   `json:"state"`     // a word for people and alerts
@@ -54,14 +53,14 @@ type Product struct {
 	Protected bool     `json:"protected"` // whether an acknowledged write is on two servers
 }
 
-// Equal says whether both tell the same.
+// Equal reports whether all fields of both products are equal.
 func (p Product) Equal(other Product) bool {
 	same := func(a, b *Server) bool { return a == b || a != nil && b != nil && *a == *b }
 	return p.Epoch == other.Epoch && p.State == other.State && p.Protected == other.Protected && slices.Equal(p.Readers, other.Readers) &&
 		same(p.Writer, other.Writer) && same(p.Candidate, other.Candidate) && same(p.Slave, other.Slave) && same(p.Dump, other.Dump)
 }
 
-// Server is an address that clients connect to.
+// Server is a MySQL server in the published config.
 type Server struct {
 	Host       string `json:"host"`
 	Port       int    `json:"port"`
@@ -69,8 +68,8 @@ type Server struct {
 	ServerUUID string `json:"serverUuid"` // MySQL's @@server_uuid
 }
 
-// Decode reads a document without looking at its signature: use Trust.Verify
-// unless the bytes are your own. Errors wrap ErrMalformed and name the place.
+// Decode parses a config without checking its signature: use Trust.Verify for untrusted bytes. Errors wrap ErrMalformed and give the
+// position.
 func Decode(body []byte) (*Document, error) {
 	if len(body) > MaxBytes {
 		return nil, fmt.Errorf("%w: %d bytes, at most %d are read", ErrMalformed, len(body), MaxBytes)
@@ -85,8 +84,8 @@ func Decode(body []byte) (*Document, error) {
 	return &d, nil
 }
 
-// unmarshal tries a strict decoder first, which is faster: web servers wait for this after a failover. What is not as this
-// release writes it is left to the standard library, with its rules and its errors.
+// unmarshal parses a config's JSON. It tries a faster, strict decoder first, because web servers wait for this after a failover. Anything
+// that this rejects goes to encoding/json, with its rules and errors.
 func unmarshal(body []byte) (d Document, err error) {
 	var usual struct {
 		Document
@@ -99,7 +98,7 @@ func unmarshal(body []byte) (d Document, err error) {
 	return d, err
 }
 
-// unreadable says what is wrong with a document: of another format, its version says more than err.
+// unreadable returns the ErrMalformed for a config that cannot be decoded. It names an unknown apiVersion in preference to err.
 func unreadable(body []byte, err error) error {
 	var format struct {
 		APIVersion string `json:"apiVersion"`
@@ -142,7 +141,7 @@ func (d *Document) Supersedes(current *Document) error {
 	return nil
 }
 
-// sameContent leaves out what every rendering changes.
+// sameContent reports whether both have the same products and zones. It ignores version, time and previous hash.
 func (d *Document) sameContent(other *Document) bool {
 	return maps.EqualFunc(d.Products, other.Products, Product.Equal) && slices.Equal(d.Zones, other.Zones)
 }
@@ -152,7 +151,7 @@ var (
 	hostPattern = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_.])?$`)
 )
 
-// check returns the first thing wrong, by its place in the JSON.
+// check validates the config. The error names the JSON path of the first invalid value.
 func (d *Document) check() error {
 	switch {
 	case d.Version == 0:
@@ -208,8 +207,7 @@ func (p Product) check() error {
 	return nil
 }
 
-// check is narrow on purpose: these values end up in the config files and
-// command lines of web servers.
+// check validates the server strictly, because its values end up in the config files and command lines of web servers.
 func (s Server) check() error {
 	address, err := netip.ParseAddr(s.Host)
 	switch {
@@ -227,7 +225,7 @@ func (s Server) check() error {
 	return nil
 }
 
-// isWord allows what a name may be made of: printable, no spaces or quotes.
+// isWord reports whether s is 1 to 128 bytes of printable text without spaces, quotes or shell operators.
 func isWord(s string) bool {
 	if s == "" || len(s) > 128 {
 		return false

@@ -13,11 +13,10 @@ import (
 // FeedPath is where a watcher mounts its Feed.
 const FeedPath = "/v1/config"
 
-// MaxWait is the longest that a Feed holds a request.
+// MaxWait is the longest time that a Feed keeps a long poll open.
 const MaxWait = 60 * time.Second
 
-// Feed serves the newest document to waiting readers. This is the
-// contract, which package follow keeps on the other side:
+// Feed is the HTTP handler that serves the newest published config by long poll. Package follow is its client:
 //
 //	GET /v1/config?after=VERSION&wait=30s&product=NAME
 //
@@ -27,9 +26,9 @@ const MaxWait = 60 * time.Second
 // 405 for methods other than GET and HEAD. Readers check the signature
 // themselves, so any watcher may serve it, leader or not.
 //
-// With products, which may be several, the document has these alone, and its version is that since which they are as they
-// are. Watchers of older releases answer with all products. A reader that can take changes gets those, see ChangesEncoding.
-// One that must know whether it would hear of the next document gets heartbeats, see HeartbeatHeader.
+// With one or more product parameters, the document has only those products, and its version is that of their last
+// change. Watchers of older releases answer with all products. A reader that accepts a delta gets one, see ChangesEncoding.
+// A reader can ask for heartbeats, which show that it would get the next document, see HeartbeatHeader.
 type Feed struct {
 	mu      sync.Mutex
 	key     PrivateKey // for documents of some products
@@ -51,7 +50,7 @@ func NewFeed() *Feed {
 	return &Feed{changed: make(chan struct{}), since: map[string]uint64{}, parts: map[string]*Head{}}
 }
 
-// SignWith gives the key for documents of some products. Without it, readers get all.
+// SignWith sets the key that signs configs filtered by product. Without it, every client gets all products.
 func (f *Feed) SignWith(key PrivateKey) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -96,14 +95,15 @@ func (f *Feed) Head() *Head {
 	return head
 }
 
-// Since is the version since which these products are as they are, and that of the newest document when none is named; 0
-// when there is nothing of them.
+// Since returns the config version in which any of the products last changed, or the newest version if none is named. It returns 0 if none
+// of them was ever published.
 func (f *Feed) Since(products []string) uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.sinceOf(products)
 }
 
+// sinceOf is Since for a caller that holds f.mu.
 func (f *Feed) sinceOf(products []string) uint64 {
 	if f.head == nil {
 		return 0
@@ -118,7 +118,7 @@ func (f *Feed) sinceOf(products []string) uint64 {
 	return latest
 }
 
-// look returns the document for these products, nil when there is none, and what is closed when there is another.
+// look returns the config for these products (nil if there is none), and a channel that is closed when a new config is set.
 func (f *Feed) look(products []string) (*Head, <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -144,10 +144,10 @@ func (f *Feed) look(products []string) (*Head, <-chan struct{}) {
 	return part, f.changed
 }
 
-// partsKept bounds the documents that are kept for readers of some products. They are made again when they are needed.
+// partsKept limits the cache of configs filtered by product. They are rebuilt on demand.
 const partsKept = 10_000
 
-// ServeHTTP implements the contract above.
+// ServeHTTP answers a long poll for the config, as described at Feed.
 func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
@@ -192,7 +192,7 @@ func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// answer sends a document, or what changed since the one that the reader has.
+// answer sends head to the client, as a delta if the client has the previous config and accepts one.
 func (f *Feed) answer(w http.ResponseWriter, r *http.Request, head *Head) {
 	body := head.Bytes
 	f.mu.Lock()
@@ -211,7 +211,7 @@ func (f *Feed) answer(w http.ResponseWriter, r *http.Request, head *Head) {
 	_, _ = w.Write(body) // a reader that went away asks again
 }
 
-// prepare gets ready for the next document, if this reader waits for it and takes changes.
+// prepare builds the delta encoder for the next config in the background, if this waiting client accepts deltas.
 func (f *Feed) prepare(r *http.Request, head *Head) {
 	if head == nil || len(head.Bytes) < changesFrom || r.Header.Get(DictionaryHeader) == "" {
 		return

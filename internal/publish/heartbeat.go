@@ -12,14 +12,14 @@ const HeartbeatHeader = "Failoverd-Heartbeat"
 // HeartbeatEvery is the time between two heartbeats.
 const HeartbeatEvery = 500 * time.Millisecond
 
-// HeartbeatWhile gives the test of whether new documents reach this Feed. Without one it sends no heartbeats.
+// HeartbeatWhile makes the Feed send heartbeats while current reports that new configs reach it. By default it sends none.
 func (f *Feed) HeartbeatWhile(current func() bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.current = current
 }
 
-// heartbeat sends one, unless the Feed may miss the next document, or has missed the version that the reader has.
+// heartbeat sends "102 Processing", unless the Feed may miss the next config or is behind the client's version has.
 func (f *Feed) heartbeat(w http.ResponseWriter, has uint64) {
 	f.mu.Lock()
 	current, head := f.current, f.head

@@ -12,10 +12,10 @@ import (
 	"io"
 )
 
-// PrivateKey signs documents. It prints as its ID only.
+// PrivateKey is the Ed25519 key that signs published configs. Formatting it prints only its ID.
 type PrivateKey struct{ key ed25519.PrivateKey }
 
-// PublicKey checks signatures.
+// PublicKey is an Ed25519 key that verifies published configs.
 type PublicKey struct{ key ed25519.PublicKey }
 
 const (
@@ -81,7 +81,7 @@ func ParsePublicKeys(pemBytes []byte) ([]PublicKey, error) {
 	return keys, nil
 }
 
-// PEM encodes the key for a file that only the watchers can read.
+// PEM encodes the key as PKCS #8 PEM. Only the watchers may be able to read the file.
 func (k PrivateKey) PEM() ([]byte, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(k.key)
 	if err != nil {
@@ -112,7 +112,7 @@ func (k PrivateKey) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "signing key "+k.ID())
 }
 
-// PEM encodes the key for a file that is not secret.
+// PEM encodes the key as PKIX PEM.
 func (k PublicKey) PEM() ([]byte, error) {
 	der, err := x509.MarshalPKIXPublicKey(k.key)
 	if err != nil {

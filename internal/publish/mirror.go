@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Mirror keeps a further store up to date with the documents that the watchers announce, byte by byte. It renders none.
-// Add may be called at any time; Look and Store are for one goroutine.
+// Mirror copies the announced configs, byte for byte, to an additional store. It renders none itself. Add is safe for concurrent use; Read
+// and Store must be called from one goroutine.
 type Mirror struct {
 	store object.Store
 	trust Trust
@@ -21,7 +21,7 @@ type Mirror struct {
 	newest *Head   // of those announced
 	due    []*Head // announced, and perhaps not in the store's history yet, oldest first
 
-	// has is what the store's head was when last looked at; nil if not known.
+	// has is the store's head at the last read; nil if not known.
 	has *stored
 	// seen is the last good document that the store had: what is damaged there now may have been that one.
 	seen *Head
@@ -30,16 +30,16 @@ type Mirror struct {
 // NewMirror returns a Mirror. It replaces only documents that trust verifies.
 func NewMirror(store object.Store, trust Trust) *Mirror { return &Mirror{store: store, trust: trust} }
 
-// ErrAhead says that a store has a document that the newest one does not supersede. See Publisher.Overtake.
+// ErrAhead means that a store has a config that the watchers' newest one does not supersede. See Publisher.Supersede.
 var ErrAhead = errors.New("the store has a newer config than the watchers")
 
-// ErrDamaged says that a store's head is what is left of one that these watchers put there. Store replaces it.
+// ErrDamaged means that a store's config is a truncated or altered copy of one that these watchers wrote. Mirror.Store replaces it.
 var ErrDamaged = errors.New("the published config in the store is damaged")
 
-// mirrorAttempts bounds how often Store begins anew because another watcher was faster.
+// mirrorAttempts limits how often Mirror.Store retries after losing a race with another watcher.
 const mirrorAttempts = 3
 
-// Add takes a document that is announced. It never waits for the store.
+// Add queues an announced config for the next Store. It never waits for the store.
 func (m *Mirror) Add(head *Head) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -52,9 +52,8 @@ func (m *Mirror) Add(head *Head) {
 	}
 }
 
-// Look reads the store's head, and returns it; nil when there is none. A watcher that does not lead calls it from time to
-// time, so that it knows what is still to be stored when it leads. Errors: ErrDamaged, ErrUnverified, ErrMalformed, and
-// those of the store.
+// Look returns the store's current config, or nil if it has none. A watcher that is not the leader calls it periodically, so that it knows
+// what remains to be stored when it takes over. Errors: ErrDamaged, ErrUnverified, ErrMalformed, and those of the store.
 func (m *Mirror) Look(ctx context.Context) (*Head, error) {
 	etag := ""
 	if m.has != nil {
@@ -79,9 +78,8 @@ func (m *Mirror) Look(ctx context.Context) (*Head, error) {
 	return found.head, nil
 }
 
-// Store brings the store up to date: all documents that it lacks go to the history, and then the newest becomes the head,
-// if what is there is older and of these watchers. It returns the head that the store has as far as that is known, with
-// an error, too. Errors are those of Look, and ErrAhead.
+// Store writes all queued configs to the store's history, then makes the newest the head, if the existing head is older and from these
+// watchers. It returns the store's head as far as that is known, even with an error. Errors are those of Read, and ErrAhead.
 func (m *Mirror) Store(ctx context.Context) (has *Head, err error) {
 	for range mirrorAttempts {
 		if m.has == nil {
@@ -110,7 +108,7 @@ func (m *Mirror) Store(ctx context.Context) (has *Head, err error) {
 	return has, err
 }
 
-// put writes the history first, as a Publisher does.
+// put writes due to the store's history, then newest as its head: the same order as a Publisher.
 func (m *Mirror) put(ctx context.Context, newest *Head, due []*Head) error {
 	if len(due) == 0 {
 		due = []*Head{newest} // it was stored once and has gone
@@ -133,13 +131,14 @@ func (m *Mirror) put(ctx context.Context, newest *Head, due []*Head) error {
 	return nil
 }
 
+// pending returns the newest announced config, and those that may be missing from the store's history.
 func (m *Mirror) pending() (newest *Head, due []*Head) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.newest, slices.Clone(m.due)
 }
 
-// stored lets go of the documents up to this one, which is in the store's history.
+// stored drops the queued configs up to head, which is now in the store's history.
 func (m *Mirror) stored(head *Head) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -147,8 +146,8 @@ func (m *Mirror) stored(head *Head) {
 	m.due = slices.Delete(m.due, 0, at+1)
 }
 
-// left says whether an object that no key verifies is what is left of a document of these watchers: its beginning, or
-// all of it with a change somewhere above the signature. Anything else belongs to somebody.
+// left reports whether an unverifiable object is a damaged copy of one of these watchers' configs: truncated, or altered above
+// the signature. Anything else belongs to another installation.
 func (m *Mirror) left(alien []byte) bool {
 	newest, known := m.pending()
 	for _, head := range append(known, newest, m.seen) {

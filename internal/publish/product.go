@@ -5,20 +5,20 @@ import (
 	"strings"
 )
 
-// ProductsPrefix starts the keys of the products' own documents.
+// ProductsPrefix is the key prefix of the per-product config objects.
 const ProductsPrefix = "products/"
 
-// ProductKey is where a product's own document is: the global one, cut down to this product.
+// ProductKey returns the object key of a product's own config: the global one, reduced to this product.
 func ProductKey(product string) string { return ProductsPrefix + url.PathEscape(product) + ".json" }
 
-// productOf is the product whose document has this key.
+// productOf returns the product name in an object key. It is the inverse of ProductKey.
 func productOf(key string) (string, bool) {
 	name, ok := strings.CutSuffix(strings.TrimPrefix(key, ProductsPrefix), ".json")
 	product, err := url.PathUnescape(name)
 	return product, ok && err == nil
 }
 
-// Only returns the head with no other products in its document. Bytes and Hash stay those that were signed.
+// Only returns a copy of h whose Document has only these products, or h if none are named. Bytes and Hash remain those that were signed.
 func (h *Head) Only(products []string) *Head {
 	if h == nil || len(products) == 0 {
 		return h
@@ -35,7 +35,7 @@ func (h *Head) Only(products []string) *Head {
 	return &only
 }
 
-// cut signs a document of its own for some of the products in head. They have been as they are since that version.
+// cut returns a newly signed config with only these products of head. version is the one in which they last changed.
 func (k PrivateKey) cut(head *Head, version uint64, products []string) (*Head, error) {
 	d := *head.Only(products).Document
 	d.Version, d.Previous = version, ""

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// ProductFiles keeps each product's own document in a store, beside the global one. A web server of one product then reads a
-// kilobyte, and not a megabyte. Only one goroutine at a time may call it.
+// ProductFiles maintains one config object for each product in a store, beside the global one. A web server of one product then reads a
+// kilobyte instead of a megabyte. It is not safe for concurrent use.
 type ProductFiles struct {
 	store object.Store
 	key   PrivateKey
@@ -22,19 +22,18 @@ type ProductFiles struct {
 	has map[string]stored
 }
 
-// NewProductFiles returns one that has read nothing yet.
+// NewProductFiles returns a ProductFiles that signs with key. It does not read the store yet.
 func NewProductFiles(store object.Store, key PrivateKey, trust Trust) *ProductFiles {
 	return &ProductFiles{store: store, key: key, trust: append(Trust{key.Public()}, trust...)}
 }
 
-// Forget has the next call read what the store has.
+// Forget drops the cached content of the store, so that the next Store reads it again.
 func (s *ProductFiles) Forget() { s.has = nil }
 
-// shelfAtOnce is how many documents are read or written at the same time.
+// shelfAtOnce limits how many product files are read or written concurrently.
 const shelfAtOnce = 16
 
-// Store writes the documents of those products that changed since. An error names the first that could not be written, and
-// the next call goes on with it.
+// Store writes the file of each product that differs from head. The error names the first failed write, which the next call retries.
 func (s *ProductFiles) Store(ctx context.Context, head *Head) error {
 	if s.has == nil {
 		if err := s.read(ctx); err != nil {
@@ -53,14 +52,14 @@ func (s *ProductFiles) Store(ctx context.Context, head *Head) error {
 	})
 }
 
-// current says whether the store's document of a product tells what head does.
+// current reports whether a product's stored file matches head and is signed with the current key.
 func (s *ProductFiles) current(name string, head *Head) bool {
 	was := s.has[name].head
 	return was != nil && was.KeyID == s.key.ID() &&
 		maps.EqualFunc(was.Document.Products, head.Only([]string{name}).Document.Products, Product.Equal)
 }
 
-// put writes a product's document.
+// put signs and writes one product's file, provided that the store still has was.
 func (s *ProductFiles) put(ctx context.Context, name string, was stored, head *Head) (stored, error) {
 	part, err := s.key.cut(head, head.Document.Version, []string{name})
 	if err != nil {
@@ -82,7 +81,7 @@ func (s *ProductFiles) put(ctx context.Context, name string, was stored, head *H
 	return stored{head: part, etag: etag}, nil
 }
 
-// read learns what the store has. What no trusted key signed is replaced: the global document is the one that counts.
+// read loads all product files from the store. One without a trusted signature will be replaced: the global config is authoritative.
 func (s *ProductFiles) read(ctx context.Context) error {
 	entries, err := s.store.List(ctx, ProductsPrefix)
 	if err != nil {
@@ -112,7 +111,7 @@ func (s *ProductFiles) read(ctx context.Context) error {
 	return err
 }
 
-// each has some done at the same time, and keeps what is in the store afterwards.
+// each calls do for the products in parallel, and caches the results as the store's content.
 func (s *ProductFiles) each(ctx context.Context, names []string, do func(context.Context, string) (stored, error)) error {
 	after := make([]stored, len(names))
 	all, ctx := errgroup.WithContext(ctx)

@@ -17,19 +17,19 @@ import (
 )
 
 const (
-	// HeadKey is the key of the object that everybody reads.
+	// HeadKey is the object key of the current published config.
 	HeadKey = "config.json"
-	// HistoryPrefix starts the keys of the immutable copies.
+	// HistoryPrefix is the key prefix of the immutable copies of all versions.
 	HistoryPrefix = "history/"
 )
 
-// HistoryKey is where a head's immutable copy is kept.
+// HistoryKey returns the object key of a config's immutable copy in the store's history.
 func HistoryKey(h *Head) string {
 	short := strings.TrimPrefix(h.Hash, "sha256:")[:16]
 	return fmt.Sprintf("%s%012d-%s.json", HistoryPrefix, h.Document.Version, short)
 }
 
-// Options of a Publisher. The zero value announces nothing and trusts only the publisher's own key.
+// Options configures a Publisher. The zero value announces nothing and trusts only the publisher's own key.
 type Options struct {
 	// Trust are further keys whose documents may be replaced: the old one
 	// during a rotation.
@@ -50,9 +50,8 @@ type Options struct {
 	Elsewhere []object.Store
 }
 
-// Publisher puts the global config into a store. It is safe for concurrent use.
-// Rendering and announcing take turns, and so do the calls to the store, but a
-// store that hangs holds up no announcement.
+// Publisher renders, signs and stores the published config. It is safe for concurrent use. Announcements are serialized, and so are calls
+// to the store, but a hanging store blocks no announcement.
 type Publisher struct {
 	store object.Store
 	key   PrivateKey
@@ -67,8 +66,7 @@ type Publisher struct {
 
 const (
 	defaultReadTimeout = time.Second
-	// maxAttempts bounds the turns of a lost race. Each lost turn is some other
-	// publisher's success.
+	// maxAttempts limits the retries after a lost race for the store. Each lost race is another publisher's success.
 	maxAttempts = 50
 )
 
@@ -93,7 +91,7 @@ func NewPublisher(store object.Store, key PrivateKey, options Options) *Publishe
 	}
 }
 
-// Result says what a call came to.
+// Result describes the newest config after a call of Announce or Publish.
 type Result struct {
 	Version uint64
 	Hash    string
@@ -153,8 +151,8 @@ func (p *Publisher) Publish(ctx context.Context, in Input) (Result, error) {
 	return result, nil
 }
 
-// storeNewest stores what is wanted by now, which is what this caller wants and
-// perhaps more.
+// storeNewest renders and stores the newest config, which may include later requests of other callers. It retries after a conflict or a
+// lost reply.
 func (p *Publisher) storeNewest(ctx context.Context) (result Result, err error) {
 	for attempt := range maxAttempts {
 		if readErr := p.readUnlessKnown(ctx); readErr != nil {
@@ -198,8 +196,8 @@ func (p *Publisher) Read(ctx context.Context) (*Head, error) {
 	return p.Head(), err
 }
 
-// Overtake has the next document come after one that a further store was found to have, so that followers of that store
-// take it. The error wraps ErrEpochBehind when that one has a higher epoch for a product: it is not of these watchers.
+// Overtake makes the next config supersede head, which was found in a mirror store, so that this store's followers accept it. The error
+// wraps ErrEpochBehind if head has a higher epoch for a product: it is then from another installation.
 func (p *Publisher) Overtake(head *Head) error {
 	if err := p.snapshot().asked.behind(head); err != nil {
 		return fmt.Errorf("%s is not of these watchers: %w", HeadKey, err)
@@ -208,6 +206,7 @@ func (p *Publisher) Overtake(head *Head) error {
 	return nil
 }
 
+// follow makes the next config supersede head, without checking the epochs.
 func (p *Publisher) follow(head *Head) {
 	_ = p.known.Acquire(context.Background(), 1)
 	defer p.known.Release(1)
@@ -217,16 +216,15 @@ func (p *Publisher) follow(head *Head) {
 // Head returns the newest document known, stored or not, or nil.
 func (p *Publisher) Head() *Head { return p.newest.Load() }
 
-// Resign forgets what was announced and never stored. A watcher calls it when it
-// loses the leadership, so that nothing of its old word is published in a later
-// term: the replicated state then says all that is wanted.
+// Resign discards what was announced but never stored. A watcher calls it when it loses the leadership, so that no stale input is
+// published in a later term: the replicated state then supplies all input.
 func (p *Publisher) Resign() {
 	_ = p.known.Acquire(context.Background(), 1)
 	defer p.known.Release(1)
 	p.backlog.resign()
 }
 
-// render makes the document for in, and announces it if it is new.
+// render builds and signs the config for in, and announces it if it is new.
 func (p *Publisher) render(ctx context.Context, in Input) (Result, error) {
 	if err := p.known.Acquire(ctx, 1); err != nil {
 		return Result{}, fmt.Errorf("wait for another announcement: %w", err)
@@ -267,8 +265,8 @@ func (p *Publisher) announce(ctx context.Context, head *Head) error {
 	return nil
 }
 
-// readFirst learns the store's head if that can be had soon. Its errors are those
-// of the caller's context and of Options.Announce.
+// readFirst reads the store's head before the first announcement, waiting at most ReadTimeout. It ignores store errors, and returns only
+// those of ctx and Options.Announce.
 func (p *Publisher) readFirst(ctx context.Context, in Input) error {
 	soon, cancel := context.WithTimeout(ctx, p.opts.ReadTimeout)
 	defer cancel()
@@ -289,7 +287,7 @@ func (p *Publisher) readFirst(ctx context.Context, in Input) error {
 	return p.learn(ctx, found)
 }
 
-// readElsewhere asks all further stores at once, and sends what each has: nil if that is not known in time.
+// readElsewhere reads all mirror stores in parallel. The channel gets each one's head, or nil if that is not known within ReadTimeout.
 func (p *Publisher) readElsewhere(ctx context.Context) <-chan *Head {
 	found := make(chan *Head, len(p.opts.Elsewhere))
 	for _, store := range p.opts.Elsewhere {
@@ -313,8 +311,7 @@ func (p *Publisher) readUnlessKnown(ctx context.Context) error {
 	return p.read(ctx)
 }
 
-// read learns the store's head, and announces it if it is the newest document.
-// The caller has the storing turn.
+// read fetches the store's head, and announces it if it is the newest config. The caller holds p.storing.
 func (p *Publisher) read(ctx context.Context) error {
 	found, err := p.look(ctx)
 	switch {
@@ -329,7 +326,7 @@ func (p *Publisher) read(ctx context.Context) error {
 	return p.learn(ctx, found)
 }
 
-// look reads the store's head. object.ErrNotModified when it is the one that is known.
+// look reads the store's head within ReadTimeout. It returns object.ErrNotModified if the head is unchanged.
 func (p *Publisher) look(ctx context.Context) (*stored, error) {
 	etag := ""
 	if s := p.snapshot().stored; s != nil {
@@ -344,8 +341,8 @@ func (p *Publisher) look(ctx context.Context) (*stored, error) {
 	return found, err
 }
 
-// readHead reads a store's head. object.ErrNotModified when it still has the ETag, ErrUnverified or ErrMalformed when it
-// is none that these watchers signed; it is returned with the error then, as alien.
+// readHead reads and verifies a store's current config. It returns object.ErrNotModified if its ETag is still etag. With ErrUnverified or
+// ErrMalformed it also returns the untrusted bytes.
 func readHead(ctx context.Context, store object.Store, trust Trust, etag string) (*stored, error) {
 	o, err := store.GetIfChanged(ctx, HeadKey, etag)
 	switch {
@@ -363,6 +360,7 @@ func readHead(ctx context.Context, store object.Store, trust Trust, etag string)
 	return &stored{head: head, etag: o.ETag}, nil
 }
 
+// learn records s as the store's head, and announces it if it is the newest config. It rejects one from another installation.
 func (p *Publisher) learn(ctx context.Context, s *stored) error {
 	_ = p.known.Acquire(context.WithoutCancel(ctx), 1) // or what was read would be lost
 	defer p.known.Release(1)
@@ -383,9 +381,8 @@ func (p *Publisher) learn(ctx context.Context, s *stored) error {
 	return nil
 }
 
-// put stores the history first, since a head without its copy could never be
-// proved, and then the newest document as the head. When that fails, the store's
-// head counts as unknown.
+// put writes the history first, because a head without its copy could never be proved, then the newest config as the head. After a failure
+// the store's head counts as unknown.
 func (p *Publisher) put(ctx context.Context) (*stored, error) {
 	b := p.snapshot()
 	after, err := p.putNewest(ctx, b)
@@ -420,7 +417,7 @@ func (p *Publisher) putNewest(ctx context.Context, b backlog) (*stored, error) {
 	return &stored{head: b.newest, etag: etag}, nil
 }
 
-// archive keeps a head's immutable copy.
+// archive writes a config's immutable copy to the store's history. An identical existing copy is no error.
 func archive(ctx context.Context, store object.Store, h *Head) error {
 	key := HistoryKey(h)
 	_, err := store.Put(ctx, key, h.Bytes, object.IfAbsent)
@@ -437,19 +434,19 @@ func archive(ctx context.Context, store object.Store, h *Head) error {
 	return nil
 }
 
-// snapshot is a copy: what backlog points to is replaced, never changed.
+// snapshot returns a shallow copy of the backlog. That is safe, because what it points to is replaced, never modified.
 func (p *Publisher) snapshot() backlog {
 	_ = p.known.Acquire(context.Background(), 1) // only Announce holds it for long, bounded by its own context
 	defer p.known.Release(1)
 	return p.backlog
 }
 
-// isAway tells a store that may answer later from one that said no.
+// isAway reports whether err is a store outage or a timeout, which a retry may cure, and not a refusal.
 func isAway(err error) bool {
 	return errors.Is(err, object.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// pause waits up to 5 ms after the first lost turn and up to 200 ms later on.
+// pause sleeps for a random time before a retry: up to 5 ms after the first attempt, growing to 200 ms.
 func pause(ctx context.Context, attempt int) error {
 	limit := retry.Backoff{First: 5 * time.Millisecond, Max: 200 * time.Millisecond}.After(attempt + 1)
 	retry.Sleep(ctx, rand.N(limit))

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Input is what the leader wants published.
+// Input is the leader's request for the next config: the products to set or remove.
 type Input struct {
 	// Products by name. A product that is published already but not named here
 	// stays as it is.
@@ -25,8 +25,8 @@ type Input struct {
 	Last *Head
 }
 
-// behind returns ErrEpochBehind when head, which may be nil, has a higher epoch for a product.
-// The replicated state has the last word on epochs, so that head came from elsewhere.
+// behind returns ErrEpochBehind if head, which may be nil, has a higher epoch than in for a product. The replicated state is
+// authoritative for epochs, so such a head is from another installation.
 func (in Input) behind(head *Head) error {
 	if head == nil {
 		return nil
@@ -39,8 +39,8 @@ func (in Input) behind(head *Head) error {
 	return nil
 }
 
-// Render makes the document that follows prev (nil if there is none). It returns prev itself when in changes nothing.
-// The error wraps ErrEpochBehind when prev has a higher epoch for a product than in.
+// Render builds and signs the config that follows prev (nil if there is none). It returns prev itself if in changes nothing. The error
+// wraps ErrEpochBehind if prev has a higher epoch for a product than in.
 func Render(prev *Head, in Input, key PrivateKey, now time.Time) (*Head, error) {
 	d, err := compose(prev, in, now)
 	if err != nil {
@@ -56,6 +56,7 @@ func Render(prev *Head, in Input, key PrivateKey, now time.Time) (*Head, error) 
 	return key.Seal(d)
 }
 
+// compose returns the unsigned config that results from applying in to prev, which may be nil.
 func compose(prev *Head, in Input, now time.Time) (Document, error) {
 	d := Document{
 		APIVersion: APIVersion, Version: in.LastVersion + 1, GeneratedAt: now,

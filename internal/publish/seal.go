@@ -13,11 +13,10 @@ import (
 	"time"
 )
 
-// ErrUnverified says that no trusted key signed exactly these bytes.
+// ErrUnverified means that a config has no valid signature of a trusted key.
 var ErrUnverified = errors.New("config document not verified")
 
-// Head is a document with the exact bytes that are stored and served. Heads are
-// never changed once made.
+// Head is a signed config: the parsed Document, and the exact bytes that are stored and served. It is immutable.
 type Head struct {
 	Document *Document
 	Bytes    []byte
@@ -25,8 +24,7 @@ type Head struct {
 	KeyID    string // of the key that signed it
 }
 
-// Trust is the public keys whose signatures count; more than one during a
-// rotation.
+// Trust is the public keys that may sign a config. It has more than one during a key rotation.
 type Trust []PublicKey
 
 const (
@@ -104,8 +102,7 @@ func (t Trust) Verify(body []byte) (*Head, error) {
 	return newHead(d, bytes.Clone(body), s.KeyID), nil
 }
 
-// SignedBy is the ID of the key that a document names as its signer's, empty when it names none. Only Verify knows
-// whether that is true.
+// SignedBy returns the ID of the key that a config claims to be signed with, or "". It verifies nothing; Trust.Verify does.
 func SignedBy(body []byte) string {
 	at := bytes.LastIndex(body, []byte(signatureMember))
 	if at < 0 {
@@ -133,6 +130,7 @@ func (t Trust) check(keyID string, signed, value []byte) error {
 	return fmt.Errorf("%w: signed by key %.32q, trusted: %s", ErrUnverified, keyID, strings.Join(ids, ", "))
 }
 
+// lines returns the last two lines of a signed config: the signature member and the closing brace.
 func (s signature) lines() []byte {
 	line, _ := json.Marshal(s) // three strings: it cannot fail
 	return []byte(signatureMember[1:] + string(line) + documentEnd)

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Foreign returns the store's head if no trusted key signed it, and nil if there is none or it is trusted. Nothing vouches for its content.
+// Foreign returns the store's config, unverified, if no trusted key signed it. It returns nil if there is none or it is trusted.
 func Foreign(ctx context.Context, store object.Store, trust Trust) (head *Head, etag string, err error) {
 	found, err := readHead(ctx, store, trust, "")
 	if found == nil || found.alien == nil {
@@ -22,8 +22,8 @@ func Foreign(ctx context.Context, store object.Store, trust Trust) (head *Head, 
 	return newHead(d, found.alien, SignedBy(found.alien)), found.etag, nil
 }
 
-// TakeOver replaces the head of an installation whose key is lost by a document without products that key signs. The versions go on
-// counting, so the history keeps the old documents. A store without such a head is left as it is.
+// TakeOver replaces the config of an installation whose signing key is lost by an empty one signed with key. Versions keep counting, so
+// the history keeps the old configs. It does nothing if the store has no such config.
 func TakeOver(ctx context.Context, store object.Store, key PrivateKey, now time.Time) error {
 	old, etag, err := Foreign(ctx, store, Trust{key.Public()})
 	if old == nil {

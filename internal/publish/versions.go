@@ -11,16 +11,16 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Version is a document that the store keeps for good.
+// Version is an entry in the store's history of published configs.
 type Version struct {
 	Number uint64    `json:"version"`
 	Stored time.Time `json:"stored"` // by the store's clock
 }
 
-// versionsInBlock is how many versions share the start of their keys: the store is asked for so many at once.
+// versionsInBlock is how many history entries share a key prefix, and so come in one listing.
 const versionsInBlock = 100
 
-// Versions returns up to n documents that the store has, the newest first. newest is the newest that may be there.
+// Versions lists up to n entries of the store's config history, newest first. newest is the highest version that may exist.
 func Versions(ctx context.Context, store object.Store, newest uint64, n int) ([]Version, error) {
 	out := []Version{}
 	for block := newest / versionsInBlock; len(out) < n; block-- {
@@ -41,10 +41,10 @@ func Versions(ctx context.Context, store object.Store, newest uint64, n int) ([]
 	return out, nil
 }
 
-// ErrNoVersion says that the store does not have a version.
+// ErrNoVersion means that the store's history does not have the requested config version.
 var ErrNoVersion = errors.New("the store does not have this version")
 
-// ReadVersion reads one version. When two watchers wrote one with the same number, it is the last by name.
+// ReadVersion reads and verifies one config from the store's history. If two watchers wrote the same version, it takes the last by key.
 func ReadVersion(ctx context.Context, store object.Store, trust Trust, number uint64) (*Head, error) {
 	entries, err := store.List(ctx, fmt.Sprintf("%s%012d-", HistoryPrefix, number))
 	if err != nil {

@@ -18,8 +18,8 @@ const (
 	measuredTooOld = 30 * time.Second
 )
 
-// DiskReport adds the free space of the server's file systems to a guard's polls. It measures beside the polls, because a file
-// system that hangs must not hold up a kill.
+// DiskReport wraps a Leader and adds the server's free disk space to each poll of a guard. It measures in the background, because a hung
+// file system must not delay a kill.
 type DiskReport struct {
 	Leader
 
@@ -31,7 +31,7 @@ type measurement struct {
 	at    time.Time
 }
 
-// Guard implements Leader.
+// Guard adds the latest disk measurement to the poll, and forwards it. It implements Leader.
 func (d *DiskReport) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
 	if m := d.latest.Load(); m != nil && time.Since(m.at) < measuredTooOld {
 		ask.Disks = m.disks
@@ -47,7 +47,8 @@ func (d *DiskReport) Run(ctx context.Context, dataDir string) {
 	}
 }
 
-// disksOf measures the data directory, and the logs that its mysqld writes now. What cannot be measured is left out.
+// disksOf returns the free space of the file systems with the data directory and with the logs that its mysqld is writing. What cannot
+// be measured is left out.
 func (p processes) disksOf(dataDir string) (disks api.Disks) {
 	paths := map[api.Files]string{api.DataFiles: dataDir}
 	if pid, _ := p.serverIn(dataDir); pid != 0 {
@@ -71,7 +72,7 @@ type openLog struct {
 	link, name string
 }
 
-// logsOf finds the logs among the files that a process writes to. So it needs neither my.cnf nor an account.
+// logsOf returns the binary logs and relay logs that a process has open for writing. It needs neither my.cnf nor an account.
 func (p processes) logsOf(pid int) (logs []openLog, err error) {
 	descriptors, err := os.ReadDir(p.path(pid, "fd"))
 	if vanished(err) {

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// End is what is cut off a binary log: everything from the first transaction on that the chain does not hold.
+// End is the part of a binary log that rewind cuts off: everything from the first transaction that the chain lacks.
 type End struct {
 	Log *Log
 	// At is where it begins in the file.
@@ -25,11 +25,11 @@ type End struct {
 	Kinds []string
 }
 
-// ErrStays is wrapped when the end cannot be taken back. Nothing was changed then.
+// ErrStays means that the binary log cannot be truncated safely. Nothing was changed.
 var ErrStays = errors.New("the binary log stays as it is")
 
-// End finds the end that begins with the first of the foreign transactions, and proves as far as the file tells that
-// recovery will roll each of them back. The server's own answer after its start is the last word.
+// End returns the tail of the log from the first transaction in foreign, which the chain lacks. It verifies, as far as the file shows, that
+// crash recovery will roll back each of them. The server's state after its start is the final check.
 func (l *Log) End(foreign topology.GTIDSet) (*End, error) {
 	on := seriesOf(l.Version)
 	if on == 0 {
@@ -85,7 +85,8 @@ func (l *Log) End(foreign topology.GTIDSet) (*End, error) {
 	return end, nil
 }
 
-// tail checks the transactions of the end one after the other. The last may be incomplete, as after any crash.
+// tail checks, one by one, that crash recovery will roll back the transactions to be cut off. The last may be incomplete, as after
+// any crash.
 type tail struct {
 	parser *replication.BinlogParser
 	gtid   topology.GTIDSet // of the present one
@@ -155,7 +156,7 @@ func (t *tail) query(e *replication.QueryEvent) error {
 	return nil
 }
 
-// statement holds a query against the allow list, and names its kinds.
+// statement checks a query against the allow list, and returns the names of its statement kinds.
 func (t *tail) statement(e *replication.QueryEvent) ([]string, error) {
 	sql, at := string(e.Query), inTransaction
 	switch {
@@ -179,7 +180,7 @@ func (t *tail) statement(e *replication.QueryEvent) ([]string, error) {
 	return kindsOf(tokens, at, t.series)
 }
 
-// Cut takes the end away, on the disk too when it returns.
+// Cut truncates the binary log file at the start of the tail, and syncs it.
 func (e *End) Cut() error {
 	file, err := os.OpenFile(e.Log.Path, os.O_WRONLY, 0)
 	if err != nil {

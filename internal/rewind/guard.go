@@ -13,23 +13,23 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// Leader gives orders to guards.
+// Leader is the leading watcher, as the guard on a MySQL host sees it. The guard polls it for requests to kill mysqld.
 type Leader interface {
 	Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error)
 }
 
 const (
-	// guardPause is how long a guard rests after a question without an answer, retryPause before it tries a failed order again.
+	// guardPause is a guard's backoff after an unanswered poll, and retryPause before it retries a failed kill.
 	guardPause = time.Second
 	retryPause = 200 * time.Millisecond
-	// endTimeout is how long an order may take, until the killed process has disappeared.
+	// endTimeout is how long a kill request may take, until the killed process has disappeared.
 	endTimeout = 2 * time.Second
 	// tablesTimeout is how long the search for tables outside InnoDB may hold up a kill.
 	tablesTimeout = 500 * time.Millisecond
 )
 
-// Guard waits for orders until ctx ends, and kills the mysqld of the data directory when the leader says so. When it did
-// not kill it, it tells the leader why.
+// Guard polls the leading watcher until ctx ends, and kills the mysqld of the data directory when the leader requests it. If it does not
+// kill it, it reports the reason.
 func Guard(ctx context.Context, dataDir string, leader Leader, logger hclog.Logger) {
 	if _, err := proc.serverIn(dataDir); err != nil {
 		logger.Warn("mysqld could not be killed now", "error", err)
@@ -111,7 +111,8 @@ func kill(ctx context.Context, dataDir string, ifFrozen bool) error {
 	return nil
 }
 
-// spared says why a mysqld is not killed, whatever the order says.
+// spared returns an error if mysqld must not be killed even on request: it has non-InnoDB tables, or is starting or shutting
+// down.
 func spared(pid int, dataDir string) error {
 	tables := make(chan error, 1)
 	go func() { tables <- onlyInnoDB(dataDir) }()

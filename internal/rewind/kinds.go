@@ -20,10 +20,10 @@ const (
 	triedSeries = mysql80 | mysql84 | mysql97
 )
 
-// seriesOf is the series of a version; none when rewind was not tested with it.
+// seriesOf returns the release series of a MySQL version, or 0 if rewind was not tested with it.
 func seriesOf(version string) series { return topology.ParseVersion(version).LongTerm() & triedSeries }
 
-// place is where a kind stands in the binary log.
+// place says where a statement appears in the binary log: in a transaction, as DDL, or as a clause of ALTER TABLE.
 type place uint8
 
 const (
@@ -84,7 +84,8 @@ var kinds = []kind{
 	{"ALTER TABLE: ALGORITHM, LOCK", triedSeries, alterClause, `(ALGORITHM|LOCK) (= )?_ `},
 }
 
-// patterns are those of kinds, in their order. They are compiled late, since most runs of the program need none.
+// patterns returns the compiled pattern of each allowed statement kind, in order. It compiles them on first use, because most runs need
+// none.
 var patterns = sync.OnceValue(func() (all []*regexp.Regexp) {
 	token := regexp.MustCompile(`\b_ `)
 	for _, k := range kinds {
@@ -93,8 +94,8 @@ var patterns = sync.OnceValue(func() (all []*regexp.Regexp) {
 	return all
 })
 
-// kindsOf names the kinds of a statement, given as tokens, or says why it may not be cut off. The reason quotes nothing
-// of the statement, which may hold a secret.
+// kindsOf returns the names of a tokenized statement's kinds, or an error if the statement may not be cut off. The reason quotes
+// nothing of the statement, which may hold a secret.
 func kindsOf(tokens []string, at place, on series) (names []string, err error) {
 	parts := [][]string{outline(tokens)}
 	if startsWith(tokens, "CREATE", "TABLE") || startsWith(tokens, "ALTER", "TABLE") {
@@ -120,6 +121,7 @@ func kindsOf(tokens []string, at place, on series) (names []string, err error) {
 	return names, nil
 }
 
+// kindOf returns the first entry of the allow list that matches the outline of a statement or clause.
 func kindOf(outline []string, at place) (kind, bool) {
 	text := strings.Join(outline, " ") + " "
 	for i, k := range kinds {
@@ -130,7 +132,7 @@ func kindOf(outline []string, at place) (kind, bool) {
 	return kind{}, false
 }
 
-// clauses splits what follows the table's name in the outline of an ALTER TABLE.
+// clauses splits the tokens after the table name of an ALTER TABLE into clauses.
 func clauses(outline []string) (all [][]string) {
 	from := 0
 	for i, token := range outline {

@@ -79,14 +79,14 @@ func (l *Log) unchanged() error {
 	return err
 }
 
-// inUse marks the file of a server that runs, or did not end by itself (LOG_EVENT_BINLOG_IN_USE_F).
+// inUse marks the binary log of a server that is running or has crashed (LOG_EVENT_BINLOG_IN_USE_F).
 const inUse = 1
 
 func isGTID(kind replication.EventType) bool {
 	return kind == replication.GTID_EVENT || kind == replication.GTID_TAGGED_LOG_EVENT
 }
 
-// note takes what an event says of the whole file.
+// note updates the log's version and GTID sets from a format description, previous-GTIDs or GTID event.
 func (l *Log) note(raw []byte) error {
 	parser := l.parser()
 	if parser == nil {
@@ -110,7 +110,7 @@ func (l *Log) note(raw []byte) error {
 	return err
 }
 
-// parser is a new one that knows the format; nil when the file did not say it.
+// parser returns a parser for the log's events, or nil if the file has no valid format description.
 func (l *Log) parser() *replication.BinlogParser {
 	parser := replication.NewBinlogParser()
 	parser.SetVerifyChecksum(true)
@@ -128,7 +128,7 @@ func (l *Log) parser() *replication.BinlogParser {
 // maxEvent is more than any event of MySQL takes.
 const maxEvent = 3 << 30
 
-// each gives every whole event from an offset on to do. The file of a killed server may end within an event.
+// each calls do for each complete event, starting at the offset from. The file of a killed server may end within an event.
 func (l *Log) each(from int64, do func(at int64, raw []byte) error) error {
 	file, err := os.Open(l.Path)
 	if err != nil {
@@ -181,7 +181,7 @@ func (l *Log) each(from int64, do func(at int64, raw []byte) error) error {
 	return nil
 }
 
-// ServerUUID reads what the server calls itself.
+// ServerUUID reads server_uuid from auto.cnf in a data directory.
 func ServerUUID(dataDir string) (string, error) {
 	path := filepath.Join(dataDir, "auto.cnf")
 	text, err := os.ReadFile(path)
@@ -196,7 +196,7 @@ func ServerUUID(dataDir string) (string, error) {
 	return "", fmt.Errorf("%s names no server-uuid", path)
 }
 
-// lastFile is the newest file that an index names.
+// lastFile returns the path of the newest file in a binary log index.
 func lastFile(dataDir, index string) (string, error) {
 	text, err := os.ReadFile(index)
 	if err != nil {

@@ -19,7 +19,8 @@ type Place struct {
 	LogBin string
 }
 
-// ConfiguredPlace returns the place that MySQL's option files name. What they do not name is as the packages of MySQL have it.
+// ConfiguredPlace returns datadir and log_bin from MySQL's option files. It uses the defaults of MySQL's packages for what they do not
+// set.
 func ConfiguredPlace(ctx context.Context) Place {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
@@ -28,7 +29,7 @@ func ConfiguredPlace(ctx context.Context) Place {
 	return placeIn(string(options), host)
 }
 
-// placeIn reads the output of my_print_defaults, an option a line. The last one wins.
+// placeIn reads datadir and log_bin from the output of my_print_defaults. The last value of an option wins.
 func placeIn(options, host string) Place {
 	place := Place{DataDir: "/var/lib/mysql", LogBin: DefaultLogBin}
 	for line := range strings.Lines(options) {

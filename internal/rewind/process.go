@@ -12,7 +12,7 @@ import (
 	"syscall"
 )
 
-// processes is the directory where Linux shows them (proc(5)).
+// processes is the path of Linux's proc file system (proc(5)).
 type processes string
 
 const proc processes = "/proc"
@@ -57,6 +57,7 @@ func (p processes) serverIn(dataDir string) (pid int, err error) {
 	return 0, unlocked(dataDir)
 }
 
+// serves reports whether the process is a mysqld whose working directory is dir.
 func (p processes) serves(pid int, dir fs.FileInfo) (bool, error) {
 	name, err := os.ReadFile(p.path(pid, "comm"))
 	if err != nil || string(name) != "mysqld\n" && string(name) != "mysqld-debug\n" { // not mysqld_safe or mysqldump
@@ -69,7 +70,7 @@ func (p processes) serves(pid int, dir fs.FileInfo) (bool, error) {
 	return err == nil && os.SameFile(at, dir), err
 }
 
-// cannotWrite says that a process belongs to a user who has no right to change the directory.
+// cannotWrite reports whether the process runs as a user who may not write to the directory.
 func (p processes) cannotWrite(pid int, dir fs.FileInfo) bool {
 	status, _ := os.ReadFile(p.path(pid, "status"))
 	_, ids, _ := strings.Cut(string(status), "\nUid:")
@@ -79,7 +80,7 @@ func (p processes) cannotWrite(pid int, dir fs.FileInfo) bool {
 	return err == nil && known && user != 0 && user != owner.Uid && dir.Mode().Perm()&0o022 == 0
 }
 
-// unlocked notices a server that is hidden, in another container or under another name, by InnoDB's locks on its files.
+// unlocked returns an error if InnoDB's files are locked. That reveals a mysqld in another container or under another name.
 func unlocked(dataDir string) error {
 	for _, name := range []string{"ibdata1", "mysql.ibd", "undo_001", "ibtmp1"} {
 		file, err := os.Open(filepath.Join(dataDir, name))
@@ -100,15 +101,16 @@ func unlocked(dataDir string) error {
 	return nil
 }
 
-// ended says that a process is gone, or a zombie.
+// ended reports whether a process is gone or a zombie.
 func (p processes) ended(pid int) bool {
 	_, err := os.Readlink(p.path(pid, "cwd"))
 	return vanished(err)
 }
 
+// vanished reports whether an error from /proc means that the process or its file no longer exists.
 func vanished(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) }
 
-// listens says that a process has a TCP port open. A mysqld that hangs keeps its ports. A clean shutdown begins by closing
+// listens reports whether a process listens on a TCP port. A mysqld that hangs keeps its ports. A clean shutdown begins by closing
 // them all, those of the X protocol and for administrators too.
 func (p processes) listens(pid int) (bool, error) {
 	listening := map[string]bool{}
@@ -132,7 +134,7 @@ func (p processes) listens(pid int) (bool, error) {
 	return false, err
 }
 
-// addListeners reads a table of sockets, and names those that listen as the links in /proc/PID/fd do.
+// addListeners reads a socket table such as /proc/net/tcp, and adds the listening sockets to the set, named as in /proc/PID/fd.
 func addListeners(to map[string]bool, path string) error {
 	const state, inode, listen = 3, 9, "0A"
 	file, err := os.Open(path)

@@ -20,8 +20,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// RelayLogSync brings what mysqld has written to its relay log to disk. No commit waits for that. A power loss then takes
-// only the last moment of what the server acknowledged. It stands between a guard and its Leader, to hear who is an acker.
+// RelayLogSync fsyncs mysqld's relay log in the background, so that a power loss takes only the last moment of what the server
+// acknowledged. No commit waits for it. It wraps a guard's Leader to learn whether the server is an acker (semi-sync replica).
 type RelayLogSync struct {
 	Leader
 	// Every is the interval at an acker, and while no leader answers.
@@ -30,10 +30,10 @@ type RelayLogSync struct {
 	noAcker atomic.Bool
 }
 
-// seldom is the interval at other servers: one may become an acker seconds before its guard hears of it.
+// seldom is the sync interval at a server that is not an acker. It may become one seconds before its guard learns of that.
 const seldom = 500 * time.Millisecond
 
-// Guard implements Leader.
+// Guard forwards the poll, and records whether the server is an acker. It implements Leader.
 func (r *RelayLogSync) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
 	reply, err := r.Leader.Guard(ctx, ask)
 	r.noAcker.Store(err == nil && reply.NoAcker)
@@ -77,6 +77,7 @@ type relayLog struct {
 	theirs string
 }
 
+// syncUntilClosed fsyncs the file whenever it has grown, until mysqld moves on to the next file or ctx ends.
 func (l *relayLog) syncUntilClosed(ctx context.Context, interval func() time.Duration) error {
 	defer l.file.Close()
 	own, err := l.file.Stat()
@@ -126,7 +127,7 @@ func (p processes) relayLogOf(pid int) (*relayLog, error) {
 	return &relayLog{file, found}, nil
 }
 
-// writes says that a descriptor is open for writing. The applier reads earlier files.
+// writes reports whether a process has a file descriptor open for writing. The applier reads earlier files.
 func (p processes) writes(pid int, descriptor string) bool {
 	info, _ := os.ReadFile(p.path(pid, "fdinfo/"+descriptor))
 	_, flags, _ := strings.Cut(string(info), "flags:\t")

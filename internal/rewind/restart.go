@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// RestartLeader gives guards the orders of a rolling restart.
+// RestartLeader is the leading watcher, which a guard polls for the requests of a rolling restart.
 type RestartLeader interface {
 	ReportRestart(ctx context.Context, report api.RestartReport) (api.RestartOrder, error)
 }
@@ -31,13 +31,13 @@ const (
 	confirmationLasts = 3 * time.Second
 	// stopTimeout is how long mysqld may still take connections after the restart command has succeeded.
 	stopTimeout = 30 * time.Second
-	// showTimeout limits a question to systemd.
+	// showTimeout limits "systemctl show".
 	showTimeout = 3 * time.Second
 	// outputKept is how much of a failed command's output the leader is told, in bytes from its end.
 	outputKept = 250
 )
 
-// Restarter is the part of a guard that restarts the mysqld of a data directory at the leader's order.
+// Restarter is the part of a guard that restarts the mysqld of a data directory at the leader's request.
 type Restarter struct {
 	Leader  RestartLeader
 	DataDir string
@@ -50,7 +50,7 @@ type Restarter struct {
 	argv []string
 }
 
-// Run reports to the leader and carries out its orders, each at most once, until ctx ends. A restart that has begun goes on.
+// Run polls the leader and executes each restart request at most once, until ctx ends. A restart that has begun is not interrupted.
 func (r *Restarter) Run(ctx context.Context) {
 	var report api.RestartReport
 	var running chan error // nil unless a restart is under way
@@ -89,7 +89,8 @@ func (r *Restarter) Run(ctx context.Context) {
 	}
 }
 
-// ask sends the report, and has a new order confirmed. The result is Confirmed only when the order may be carried out at once.
+// ask sends the report, and asks the leader to confirm a new restart request. The result is Confirmed only if the restart may begin
+// at once.
 func (r *Restarter) ask(ctx context.Context, report api.RestartReport) (order api.RestartOrder, err error) {
 	if report.UUID, err = ServerUUID(r.DataDir); err != nil {
 		return order, err
@@ -105,7 +106,7 @@ func (r *Restarter) ask(ctx context.Context, report api.RestartReport) (order ap
 	return order, err
 }
 
-// serves says that the mysqld which was found last still runs in the data directory.
+// serves reports whether the mysqld that was found last still runs in the data directory.
 func (r *Restarter) serves() bool {
 	dir, err := os.Stat(r.DataDir)
 	if err != nil || r.pid == 0 {
@@ -115,7 +116,7 @@ func (r *Restarter) serves() bool {
 	return serves
 }
 
-// find notes the mysqld and the command that restarts it, or says why it cannot be restarted.
+// find records mysqld's process ID and restart command, or returns why it cannot be restarted.
 func (r *Restarter) find(ctx context.Context) error {
 	if r.serves() {
 		return nil

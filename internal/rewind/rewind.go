@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Options say whose binary log it is.
+// Options configures Run: the server's files, the timeout, and a local store for the transactions that are cut off.
 type Options struct {
 	DataDir string
 	// LogBin is the value of log_bin: a name in the data directory, or a path, without an extension.
@@ -34,17 +34,17 @@ type Options struct {
 	Answered func()
 }
 
-// Watchers decide what is cut off.
+// Watchers is the watchers' API, which decides which transactions are cut off the binary log.
 type Watchers interface {
 	Rewind(ctx context.Context, ask api.RewindRequest) (api.RewindReply, error)
 }
 
-// askEvery is the pause between two questions while the answer is not known yet.
+// askEvery is the pause between two requests while the watchers have not decided.
 const askEvery = 200 * time.Millisecond
 
-// Run takes back what the server holds and its chain does not, and says to out what it did. Without an answer of the
-// watchers, while the server runs, and whenever it is not certain that its recovery rolls all of it back, nothing is
-// changed. The server may start after every end of this, an error too: its chain checks what it holds.
+// Run cuts the transactions that the chain lacks off a stopped server's binary log, and reports to out. It changes nothing if the watchers
+// do not answer, the server runs, or crash recovery might not roll all of them back. The server may start after any result, even an error,
+// because the watchers check what it holds.
 func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error {
 	log, err := Open(o.DataDir, o.LogBin)
 	if err != nil {
@@ -97,7 +97,7 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 	}
 }
 
-// stopped says why the files may not be changed: a server that runs writes to them.
+// stopped returns an error if a mysqld runs in the data directory, or may do so. Its files must not be changed then.
 func stopped(dataDir string) error {
 	running, err := proc.serverIn(dataDir)
 	if err == nil && running != 0 {
@@ -106,6 +106,7 @@ func stopped(dataDir string) error {
 	return err
 }
 
+// reason returns the reason why nothing is cut off, from the watchers' reply or the error.
 func reason(reply api.RewindReply, err error) string {
 	switch {
 	case err == nil && reply.Unsaved != "":
@@ -118,7 +119,7 @@ func reason(reply api.RewindReply, err error) string {
 	return err.Error()
 }
 
-// settled asks until the answer is known.
+// settled repeats the request until the watchers have decided or ctx ends.
 func settled(ctx context.Context, watchers Watchers, ask api.RewindRequest) (last api.RewindReply, err error) {
 	for {
 		reply, err := watchers.Rewind(ctx, ask)
@@ -134,7 +135,8 @@ func settled(ctx context.Context, watchers Watchers, ask api.RewindRequest) (las
 	}
 }
 
-// save has the transactions kept outside of the binary log, and the journal know of them.
+// save sends the transactions to be cut off to the watchers, who store and journal them. If no store takes them, it keeps them on this
+// host.
 func save(ctx context.Context, watchers Watchers, ask api.RewindRequest, reply api.RewindReply, end *End,
 	o Options) (api.RewindReply, error) {
 	log, err := end.read()
@@ -160,7 +162,7 @@ func save(ctx context.Context, watchers Watchers, ask api.RewindRequest, reply a
 	return watchers.Rewind(ctx, ask)
 }
 
-// read returns the end as a file of its own.
+// read returns the tail as a complete binary log file, with header and format description.
 func (e *End) read() ([]byte, error) {
 	if e.Bytes > api.MaxLog {
 		return nil, fmt.Errorf("%w: its end is %d MB long, and at most %d MB are saved", ErrStays, e.Bytes>>20, api.MaxLog>>20)

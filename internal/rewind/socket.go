@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// greetTimeout is how long a mysqld that runs may take to greet a client on its own host.
+// greetTimeout is how long a running mysqld may take to send its handshake to a local client.
 const greetTimeout = 300 * time.Millisecond
 
-// greetsAt returns the Unix socket at which a mysqld greets a new client now. It is empty when there is none.
+// greetsAt returns a Unix socket on which the mysqld answers a new connection now, or "".
 func (p processes) greetsAt(ctx context.Context, pid int) string {
 	if p.suspended(pid) { // a failover need not wait for the timeout
 		return ""
@@ -29,13 +29,13 @@ func (p processes) greetsAt(ctx context.Context, pid int) string {
 	return ""
 }
 
-// suspended says that a signal has stopped the process.
+// suspended reports whether a signal such as SIGSTOP has stopped the process.
 func (p processes) suspended(pid int) bool {
 	status, _ := os.ReadFile(p.path(pid, "status"))
 	return strings.Contains(string(status), "\nState:\tT")
 }
 
-// sockets are the paths of the Unix sockets at which a process listens.
+// sockets returns the paths of the Unix sockets on which a process listens.
 func (p processes) sockets(pid int) (paths []string) {
 	const flags, inode, path, accepts = 3, 6, 7, "00010000"
 	const longestPath = 107 // unix(7)
@@ -62,8 +62,8 @@ func (p processes) sockets(pid int) (paths []string) {
 	return paths
 }
 
-// greets says that the first packet of MySQL's classic protocol comes from the socket: a handshake, or an error such as
-// "Too many connections".
+// greets reports whether a new connection to the socket gets the first packet of MySQL's classic protocol: a handshake, or an
+// error such as "Too many connections".
 func greets(ctx context.Context, socket string) bool {
 	const header, handshake, refusal = 4, 10, 0xff
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", socket)

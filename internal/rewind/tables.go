@@ -15,8 +15,8 @@ import (
 // rowless are the engines that keep no rows of their own over a restart.
 var rowless = []string{"MEMORY", "BLACKHOLE", "FEDERATED", "MRG_MYISAM"}
 
-// onlyInnoDB returns an error when a table in the data directory can keep half of a statement after a kill. That half is
-// in no binary log. The watchers' probe account sees no tables, but each table outside InnoDB has a file *.sdi.
+// onlyInnoDB returns an error if the data directory has a non-InnoDB table, which can keep half of a statement after a kill. That
+// half is in no binary log. The watchers' probe account sees no tables, but each table outside InnoDB has a file *.sdi.
 func onlyInnoDB(dataDir string) error {
 	table, err := foreignTable(dataDir)
 	switch {
@@ -29,6 +29,7 @@ func onlyInnoDB(dataDir string) error {
 	return nil
 }
 
+// foreignTable returns the name and engine of a user table that keeps rows outside InnoDB, or "".
 func foreignTable(dataDir string) (string, error) {
 	databases, err := os.ReadDir(dataDir)
 	if err != nil {
@@ -60,7 +61,7 @@ func foreignTable(dataDir string) (string, error) {
 	return "", nil
 }
 
-// described reads a file of serialized dictionary information.
+// described returns the table name and engine from a .sdi file (serialized dictionary information).
 func described(path string) (table, engine string, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {

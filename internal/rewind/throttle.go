@@ -18,8 +18,8 @@ type LocalRoot interface {
 	SetCommitDelay(ctx context.Context, socket string, d topology.CommitDelay) error
 }
 
-// ThrottleEnd ends the throttle of a leader that is gone. It stands between a guard and its Leader, to hear whether
-// there is one, and what a person had set.
+// ThrottleEnd removes the commit delay that flow control left at a master when no leader answers any more. It wraps a guard's Leader to
+// learn whether there is one, and which delay the operator had set.
 type ThrottleEnd struct {
 	Leader
 	Root LocalRoot
@@ -29,7 +29,7 @@ type ThrottleEnd struct {
 	leaderless atomic.Bool
 }
 
-// Guard implements Leader.
+// Guard forwards the poll, and records whether a leader answered and the operator's commit delay. It implements Leader.
 func (t *ThrottleEnd) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
 	reply, err := t.Leader.Guard(ctx, ask)
 	if t.leaderless.Store(err != nil); err == nil {
@@ -38,7 +38,7 @@ func (t *ThrottleEnd) Guard(ctx context.Context, ask api.GuardRequest) (api.Guar
 	return reply, err
 }
 
-// Run looks after the server in a data directory until ctx ends.
+// Run watches the server in a data directory for an abandoned throttle, until ctx ends.
 func (t *ThrottleEnd) Run(ctx context.Context, dataDir string, logger hclog.Logger) {
 	for pause := guardPause; retry.Sleep(ctx, guardPause); {
 		own := t.own.Load()
@@ -54,6 +54,7 @@ func (t *ThrottleEnd) Run(ctx context.Context, dataDir string, logger hclog.Logg
 	}
 }
 
+// whileLeaderless polls the commit delay while no leader answers, and resets an abandoned throttle to own, the operator's setting.
 func (t *ThrottleEnd) whileLeaderless(ctx context.Context, dataDir string, own topology.CommitDelay, logger hclog.Logger) error {
 	watch, socket := topology.ThrottleWatch{Own: own}, ""
 	for retry.Sleep(ctx, guardPause) && t.leaderless.Load() {

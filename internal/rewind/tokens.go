@@ -9,12 +9,12 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// dialect is what decides how the server read a statement: the session's sql_mode and character set.
+// dialect holds the session's sql_mode flags and character set, which affect how the server tokenizes a statement.
 type dialect struct {
 	ansiQuotes, noBackslashEscapes, utf8 bool
 }
 
-// dialectOf is that of the session which sent a statement.
+// dialectOf returns the dialect of the session that sent a statement, from the status variables of its event.
 func dialectOf(vars logevent.StatusVars) (dialect, error) {
 	mode := vars.Mode()
 	if mode.Unknown {
@@ -55,7 +55,8 @@ func ascii(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf })
 }
 
-// outline has the one token "()" for everything within parentheses. It is empty when they do not pair.
+// outline replaces each outermost pair of parentheses and its contents by the token "()". It returns nil if they are
+// unbalanced.
 func outline(tokens []string) (out []string) {
 	depth := 0
 	for _, token := range tokens {

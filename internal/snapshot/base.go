@@ -11,10 +11,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// changesMemory bounds what is remembered of the log, bytes. To settle it takes as much again.
+// changesMemory limits the memory for row changes read from the binary log. Flushing them takes as much again.
 const changesMemory = 32 << 20
 
-// base is an earlier snapshot on which one is built.
+// base is the earlier snapshot that an incremental snapshot builds on.
 type base struct {
 	manifest Manifest
 	schema   Schema
@@ -27,9 +27,8 @@ type base struct {
 	warnings []string
 }
 
-// FullDue says whether everything has to be read again, and why: the newest snapshot cannot be used as a base, or the
-// last full one is older than every. A full one is compared with what the log says of the time since the previous full
-// one.
+// FullDue reports whether the next snapshot must be a full one, and why: the newest cannot be its parent, or the last full one is older
+// than every. A full snapshot is compared with what the binary log says changed since the previous full one.
 func FullDue(newest *Manifest, every time.Duration, now time.Time) (due bool, why string) {
 	switch {
 	case newest == nil:
@@ -44,8 +43,8 @@ func FullDue(newest *Manifest, every time.Duration, now time.Time) (due bool, wh
 	return false, ""
 }
 
-// findBase loads the earlier snapshot.
-// Without one why says so, as a sentence; an error is about the store or the server.
+// findBase loads the snapshot that the new one builds on. If that is unusable, b is nil and why gives the reason. An error comes from
+// the store or the server.
 func findBase(ctx context.Context, r TakeRequest, about About) (b *base, why string, err error) {
 	switch {
 	case r.Parent == nil || r.Changes == nil:
@@ -90,7 +89,7 @@ func findBase(ctx context.Context, r TakeRequest, about About) (b *base, why str
 	return b, "", nil
 }
 
-// choose reads the log, and chooses for each table how it is taken. Deltas are stored on the way.
+// choose reads the binary log since the parent, and decides for each table how to back it up. It stores deltas as it goes.
 func (b *base) choose(ctx context.Context, r TakeRequest, packer *Packer, about About, schema Schema) error {
 	tables := make(map[TableID]*Table, len(schema.Tables))
 	for i, t := range schema.Tables {
@@ -138,7 +137,7 @@ func (b *base) choose(ctx context.Context, r TakeRequest, packer *Packer, about 
 	return nil
 }
 
-// plans are how the tables are read.
+// plans returns, for each table, which chunks of the parent are reused and which key ranges are read.
 func (b *base) plans(schema Schema) []tablePlan {
 	plans := make([]tablePlan, len(schema.Tables))
 	for i, t := range schema.Tables {
@@ -156,7 +155,8 @@ func (b *base) plans(schema Schema) []tablePlan {
 	return plans
 }
 
-// piecesOf are the chunks that are kept and the ranges that are read, in order.
+// piecesOf splits a table into runs of chunks to reuse and key ranges to read again, in key order. dirty has the indexes of the
+// changed chunks.
 func piecesOf(chunks []Chunk, dirty []int) (pieces []piece) {
 	at := 0
 	for _, run := range runsOf(slices.Clone(dirty)) { // neighbours are read as one
@@ -172,7 +172,7 @@ func piecesOf(chunks []Chunk, dirty []int) (pieces []piece) {
 	return pieces
 }
 
-// estimate is about how much is read from the server.
+// estimate returns about how many bytes the new snapshot will read from the server.
 func (b *base) estimate(point Point, tables []Table) (total int64) {
 	for i, choice := range b.choices {
 		switch choice.Way {
@@ -187,8 +187,8 @@ func (b *base) estimate(point Point, tables []Table) (total int64) {
 	return total
 }
 
-// drifted are the tables that were read and are not what the snapshot before and the
-// log say: something changed them past the log, or something is wrong with either.
+// drifted returns the tables whose rows differ from what the parent and the binary log predict. Either they were changed without
+// the log, or the parent or the log is wrong.
 func (b *base) drifted(summaries []TableSummary) (ids []TableID) {
 	for i, s := range summaries {
 		if c := b.choices[i]; c.Expected && (s.Rows != c.Summary.Rows || s.Sum != c.Summary.Sum) {
@@ -198,8 +198,7 @@ func (b *base) drifted(summaries []TableSummary) (ids []TableID) {
 	return ids
 }
 
-// reuse lets the manifest refer to the schema and the catalog of the snapshot before
-// where these say the same, so that an interval without a change costs a manifest.
+// reuse makes m refer to the parent's schema and catalog if they are unchanged, so that an idle interval costs only a manifest.
 func (b *base) reuse(m *Manifest, schema []byte) (sameSchema, sameCatalog bool) {
 	if bytes.Equal(schema, b.plain) {
 		m.Schema, sameSchema = b.manifest.Schema, true

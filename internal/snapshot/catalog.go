@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// LoadCatalog reads the catalog of a snapshot and holds it against the manifest.
+// LoadCatalog reads the catalog of a snapshot, which locates each table's rows, and checks it against the manifest.
 func LoadCatalog(ctx context.Context, store object.Store, codec *Codec, m Manifest) (c Catalog, err error) {
 	if err = loadJSON(ctx, store, codec, m.Catalog, &c); err == nil {
 		err = c.check(m)
@@ -21,7 +21,7 @@ func LoadCatalog(ctx context.Context, store object.Store, codec *Codec, m Manife
 	return c, nil
 }
 
-// check says whether the catalog can be the manifest's: it has the same tables, and the pieces of each add up.
+// check verifies that the catalog has the manifest's tables, and that the chunks and deltas of each add up to its totals.
 func (c Catalog) check(m Manifest) error {
 	summaries := m.Summaries()
 	if len(summaries) != len(m.Tables) || len(c.Tables) != len(m.Tables) {
@@ -40,7 +40,7 @@ func (c Catalog) check(m Manifest) error {
 	return nil
 }
 
-// check adds the pieces of a table up, and compares the result with its summary. No piece is read for that.
+// check verifies that the table's chunks and deltas add up to the totals in want. It reads none of them.
 func (t TableData) check(m Manifest, want TableSummary) error {
 	if t.lostPieces() {
 		return errors.New(lostPiecesText)
@@ -75,8 +75,8 @@ func (t TableData) check(m Manifest, want TableSummary) error {
 
 const lostPiecesText = "changed rows are missing, as in incremental snapshots of failoverd 0.3.0 and earlier"
 
-// lostPieces recognizes what releases up to 0.3.0 stored of more than deltaBytes of changed rows: in the place of every piece
-// they put the last one, or an empty one.
+// lostPieces detects a bug of releases up to 0.3.0. With more than deltaBytes of changed rows, they recorded the last delta piece, or
+// an empty one, in place of every piece.
 func (t TableData) lostPieces() bool {
 	seen := map[Ref]bool{{}: true}
 	for _, piece := range (TableData{Deltas: t.Deltas}).pieces() {
@@ -88,11 +88,11 @@ func (t TableData) lostPieces() bool {
 	return false
 }
 
-// damageByCatalog remembers the answers of listedDamage by the catalog's SHA-256, for catalogs are large and a sweep lists every hour.
+// damageByCatalog caches the results of listedDamage by the catalog's SHA-256, because catalogs are large and a sweep lists every hour.
 var damageByCatalog sync.Map
 
-// listedDamage returns the Damage of a snapshot. It reads the catalog only where that can have lost pieces. A catalog that is
-// itself missing or damaged is left to those who need it: another store may have it.
+// listedDamage returns the text for Manifest.Damage if a snapshot of an old release lacks delta pieces, or "". It reads the catalog
+// only if that is possible. It ignores a missing or damaged catalog: another store may have it.
 func listedDamage(ctx context.Context, store object.Store, codec *Codec, m Manifest) (string, error) {
 	if m.Checked || m.Full || m.Sealed() {
 		return "", nil
@@ -125,7 +125,7 @@ func listedDamage(ctx context.Context, store object.Store, codec *Codec, m Manif
 	return damage, nil
 }
 
-// refsOf is everything that the snapshot refers to.
+// refsOf returns all stored data that a snapshot refers to: its schema, catalog, chunks and deltas.
 func refsOf(m Manifest, c Catalog) []Ref {
 	refs := []Ref{m.Schema, m.Catalog}
 	for _, t := range c.Tables {
@@ -136,7 +136,7 @@ func refsOf(m Manifest, c Catalog) []Ref {
 	return refs
 }
 
-// pieces are all that hold rows of the table.
+// pieces returns the table's chunks, followed by those of its deltas.
 func (t TableData) pieces() []Chunk {
 	pieces := slices.Clone(t.Chunks)
 	for _, d := range t.Deltas {

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Changes says what a server's own log knows of the time between two snapshots.
+// Changes reads from a server's binary log which rows changed between two snapshots.
 type Changes interface {
 	// Since reads the transactions that upto has and from lacks, and gives what they
 	// changed in each table of the schema, which is the server's at upto. What
@@ -18,7 +18,7 @@ type Changes interface {
 	Since(ctx context.Context, from, upto topology.GTIDSet, schema Schema, memory Memory) (Changed, error)
 }
 
-// Memory bounds what is remembered of the log.
+// Memory limits the memory for row changes read from the binary log, and says how to flush them.
 type Memory struct {
 	// Limit is about how many bytes.
 	Limit int64
@@ -26,7 +26,7 @@ type Memory struct {
 	Settle func(TableID, *TableChanges) error
 }
 
-// Changed is what happened between two snapshots.
+// Changed holds the changes that the binary log records between two snapshots, by table.
 type Changed struct {
 	// Whole says why every table must be read whole; empty when the tables know.
 	Whole string
@@ -40,7 +40,7 @@ type Changed struct {
 	Warnings []string
 }
 
-// TableChanges is what happened to one table.
+// TableChanges holds the changes to one table between two snapshots.
 type TableChanges struct {
 	// Whole says why the table must be read whole: then the rest is empty.
 	Whole string
@@ -52,7 +52,7 @@ type TableChanges struct {
 	Bytes int64
 }
 
-// RowChange is what became of one row from the first of these transactions to the last.
+// RowChange is the net change of one row between two snapshots.
 type RowChange struct {
 	// Was says that there was such a row, Sum and Size are of its canonical form then.
 	Was  bool
@@ -62,10 +62,10 @@ type RowChange struct {
 	Now []byte
 }
 
-// The overhead of an entry of a map of rows, bytes.
+// rowOverhead is the estimated memory that one map entry takes besides its row.
 const rowOverhead = 160
 
-// For returns the changes of a table, which are noted from now on.
+// For returns the entry for a table's changes, and creates it if needed.
 func (c *Changed) For(id TableID) *TableChanges {
 	t, known := c.Tables[id]
 	if !known {
@@ -78,16 +78,15 @@ func (c *Changed) For(id TableID) *TableChanges {
 	return t
 }
 
-// ReadWhole forgets what is known: the table is to be read whole. The first reason stays.
+// ReadWhole discards the recorded changes, and marks the table to be read in full. The first reason is kept.
 func (t *TableChanges) ReadWhole(why string) {
 	if t.Whole == "" {
 		*t = TableChanges{Whole: why}
 	}
 }
 
-// Note takes down that a row of the table became another: before is nil for one
-// that was inserted, after for one that was deleted. Rows are canonical; after is
-// kept. What does not follow from what was noted so far makes the table be read whole.
+// Note records a row change: before is nil for an insert, after is nil for a delete. Both are canonical rows, and after is retained. A
+// change that contradicts earlier ones marks the table to be read in full.
 func (t *TableChanges) Note(table *Table, before, after []byte) error {
 	if t.Whole != "" {
 		return nil
@@ -127,6 +126,7 @@ func (t *TableChanges) Note(table *Table, before, after []byte) error {
 	return nil
 }
 
+// leave records the before image of an update or delete.
 func (t *TableChanges) leave(key string, before []byte) {
 	change, known := t.Rows[key]
 	switch {
@@ -145,6 +145,7 @@ func (t *TableChanges) leave(key string, before []byte) {
 	t.Rows[key] = change
 }
 
+// arrive records the after image of an insert or update.
 func (t *TableChanges) arrive(key string, after []byte) {
 	if t.Whole != "" {
 		return
@@ -161,7 +162,7 @@ func (t *TableChanges) arrive(key string, after []byte) {
 	t.Rows[key] = change
 }
 
-// KeyRow appends the canonical row of the key's columns of a row.
+// KeyRow appends to dst a canonical row that has only the key columns of row.
 func KeyRow(dst []byte, table *Table, row []byte) ([]byte, error) {
 	fields, err := SplitRow(row, table.Wires(), make([][]byte, 0, len(table.Columns)))
 	if err != nil {
@@ -174,8 +175,7 @@ func KeyRow(dst []byte, table *Table, row []byte) ([]byte, error) {
 	return JoinRow(dst, wires, values), nil
 }
 
-// LimitMemory does nothing while the changes are within the limit. Beyond it, it has those of the tables that take the most
-// settled, until half of the limit is free.
+// LimitMemory flushes the largest tables' changes through memory.Settle if they exceed the limit, until half of it is free.
 func (c *Changed) LimitMemory(memory Memory) error {
 	total := int64(0)
 	for _, t := range c.Tables {

@@ -13,9 +13,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Codec is how things are stored: compressed with zstd at its fastest, and then, if it has
-// recipients, encrypted as age files (age-encryption.org/v1), each piece by itself. It
-// may be used by many goroutines at once.
+// Codec compresses backup data with zstd at its fastest level. If it has recipients, it then encrypts each piece as an age file
+// (age-encryption.org/v1). It is safe for concurrent use.
 type Codec struct {
 	encoder *zstd.Encoder
 	decoder *zstd.Decoder
@@ -23,21 +22,20 @@ type Codec struct {
 	scratch sync.Pool // *[]byte, for what is compressed and not yet encrypted
 }
 
-// maxPlain bounds what a Codec opens, bytes: damage must not use up the memory.
+// maxPlain limits the decompressed size of one piece, so that damaged data cannot use up the memory.
 const maxPlain = 1 << 30
 
 // ageMagic is how every age file begins (age-encryption.org/v1, "Header").
 const ageMagic = "age-encryption.org/v1\n"
 
-// ErrSealed says that something is encrypted and none of the identities opens it.
+// ErrSealed means that data is encrypted, and none of the given age identities (private keys) decrypts it.
 var ErrSealed = errors.New("none of the age identities that were given decrypts it")
 
-// NewCodec returns a Codec that does not encrypt, and opens nothing that is encrypted.
+// NewCodec returns a Codec that only compresses. It cannot read encrypted data.
 func NewCodec() (*Codec, error) { return NewEncryptedCodec(EncryptionKeys{}) }
 
-// NewEncryptedCodec returns a Codec that encrypts for the recipients, if there are any.
-// What is not encrypted it opens too: a store may hold both. The error says so when
-// there are identities and none of them opens what is sealed for the recipients.
+// NewEncryptedCodec returns a Codec that encrypts for the recipients, if there are any. It also reads unencrypted data, because a store
+// may hold both. It fails if there are identities and none of them matches the recipients.
 func NewEncryptedCodec(keys EncryptionKeys) (*Codec, error) {
 	// A sum over the plain content would be one more: what is stored has its SHA-256 in
 	// the reference to it. Nothing, too, is stored as something that can be read back.
@@ -66,7 +64,7 @@ func NewEncryptedCodec(keys EncryptionKeys) (*Codec, error) {
 	return b, nil
 }
 
-// Encrypts says whether it has recipients.
+// Encrypts reports whether the codec encrypts what it writes.
 func (b *Codec) Encrypts() bool { return len(b.keys.Recipients) > 0 }
 
 // Recipients returns the public keys for which it encrypts, sorted.
@@ -80,7 +78,7 @@ func (b *Codec) Recipients() (keys []string) {
 	return slices.Compact(keys)
 }
 
-// Seal returns plain as it is stored, appended to dst.
+// Seal compresses plain, encrypts it if the codec has recipients, and appends the result to dst.
 func (b *Codec) Seal(dst, plain []byte) ([]byte, error) {
 	if !b.Encrypts() {
 		return b.encoder.EncodeAll(plain, dst), nil
@@ -105,11 +103,10 @@ func (b *Codec) Seal(dst, plain []byte) ([]byte, error) {
 	return sealed.Bytes(), nil
 }
 
-// Open is the inverse of Seal. The error is ErrSealed when it cannot be decrypted with
-// what the Codec has, or ErrDamaged.
+// Open decrypts and decompresses what Seal wrote. The error is ErrSealed if no identity fits, or else ErrDamaged.
 func (b *Codec) Open(sealed []byte) ([]byte, error) { return b.open(nil, sealed) }
 
-// open is Open that appends to dst.
+// open decrypts and decompresses sealed, and appends the result to dst.
 func (b *Codec) open(dst, sealed []byte) ([]byte, error) {
 	if bytes.HasPrefix(sealed, []byte(ageMagic)) {
 		if len(b.keys.Identities) == 0 {

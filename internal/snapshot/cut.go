@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Cut is where the history of earlier epochs ends.
+// Cut records a promotion: the GTID set at which the history of earlier epochs ends.
 type Cut = topology.Cut
 
 func cutPrefix(product string) string { return Prefix(product) + "cuts/" }
@@ -36,9 +36,9 @@ type Sighting struct {
 
 // Diverged returns the transactions of a set that did not survive the promotions.
 //
-// A later promotion loses what its new master lacked, unless that may have been committed after it. The promotion that began
-// the epoch loses only what former masters or the server itself committed beyond it: a transaction of any other origin, such
-// as a source outside the chain, came through the present master.
+// A later promotion loses what its new master lacked, unless that may have been committed after it. The promotion that began the epoch
+// loses only what former masters or the server itself committed beyond it: a transaction of any other origin, such as a source outside
+// the chain, came through the present master.
 func Diverged(cuts []Cut, seen Sighting, set topology.GTIDSet) (diverged topology.GTIDSet) {
 	for i := len(cuts) - 1; i >= 0 && !set.Empty(); i-- {
 		c, earlier := cuts[i], cuts[:i]
@@ -74,7 +74,7 @@ func ofFormerMasters(cuts []Cut, set topology.GTIDSet) (found topology.GTIDSet) 
 	return found
 }
 
-// divergedSince returns what promotions after a snapshot have lost of it. The manifest itself says what earlier ones had lost.
+// divergedSince returns the transactions of a snapshot that later promotions lost. Manifest.Diverged covers earlier promotions.
 func (ts Timelines) divergedSince(m Manifest) topology.GTIDSet {
 	t, _ := ts.Get(m.Timeline)
 	later := slices.DeleteFunc(slices.Clone(t.Cuts), func(c Cut) bool { return c.Epoch <= m.Epoch })

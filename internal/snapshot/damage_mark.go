@@ -7,13 +7,13 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// markedDamage is the Damage of a snapshot that has a mark. A mark is not encrypted, so it names no table.
+// markedDamage is the Manifest.Damage of a snapshot that verification marked as damaged. A mark is not encrypted, so it names no table.
 const markedDamage = `a part of it is not as it was written; "failoverd backup verify" says which`
 
 func damagePrefix(product string) string { return Prefix(product) + "damaged/" }
 
-// MarkDamage records in a store what a verification found of a snapshot there, for other processes: a mark if it is damaged,
-// and none if all of it was read and is whole again.
+// MarkDamage records the result of a verification in the store, for other processes. It writes a damage mark if the snapshot is damaged,
+// and removes the mark after a deep verification that passed.
 func MarkDamage(ctx context.Context, store object.Store, product string, found VerifyReport) (err error) {
 	key := damagePrefix(product) + found.ID
 	if len(found.Damages) > 0 {
@@ -27,7 +27,7 @@ func MarkDamage(ctx context.Context, store object.Store, product string, found V
 	return err
 }
 
-// damageMarks returns the IDs of the snapshots that have a mark in a store.
+// damageMarks returns the IDs of the snapshots that are marked as damaged in a store.
 func damageMarks(ctx context.Context, store object.Store, product string) (map[string]bool, error) {
 	entries, err := store.List(ctx, damagePrefix(product))
 	return damageMarksIn(entries, product), err
@@ -52,8 +52,8 @@ func (m Manifest) withFindings(marks map[string]bool, timelines Timelines) Manif
 	return m
 }
 
-// joinDamage adds what the listing of a further store says of the snapshot. Lost pieces are lost in every store, also in one that
-// lacks the catalog that shows it. A mark counts only if every store has one.
+// joinDamage merges the damage that another store lists for the same snapshot. Lost deltas are lost in every store, even in one that
+// lacks the catalog that shows it. A damage mark counts only if every store has one.
 func (m *Manifest) joinDamage(other Manifest) {
 	if m.marked && !other.marked || m.Damage == "" && !other.marked {
 		m.Damage, m.marked = other.Damage, false

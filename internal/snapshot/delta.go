@@ -5,11 +5,10 @@ import (
 	"slices"
 )
 
-// deltaBytes is about how large a piece of a delta gets before the next is begun, bytes of rows.
+// deltaBytes is the target size, in bytes of rows, of one piece of a delta.
 const deltaBytes = 1 << 20
 
-// WriteDelta writes changed rows, as Choose gives them, in pieces: all that are to
-// be deleted, then all that are to be put in.
+// WriteDelta stores changed rows in pieces of about deltaBytes: first all deletes, then all upserts.
 func WriteDelta(ctx context.Context, packer *Packer, rows []ChangedRow) ([]Delta, error) {
 	var deltas []Delta
 	for _, isUpsert := range []bool{false, true} {
@@ -39,6 +38,7 @@ func WriteDelta(ctx context.Context, packer *Packer, rows []ChangedRow) ([]Delta
 	return deltas, nil
 }
 
+// deltaPiece collects changed rows until they are written as one Delta.
 type deltaPiece struct {
 	plain    []byte
 	chunk    Chunk
@@ -77,7 +77,7 @@ func (p *deltaPiece) write(ctx context.Context, packer *Packer, isUpsert bool) (
 	return delta, nil
 }
 
-// runsOf are the numbers as runs of first and last, ascending.
+// runsOf sorts the numbers in place, and returns each run of consecutive ones as its first and last.
 func runsOf(numbers []int) (runs [][2]int) {
 	slices.Sort(numbers)
 	for _, n := range numbers {

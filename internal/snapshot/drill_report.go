@@ -6,7 +6,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// DrillReport is what came of a drill, as it is kept in the store.
+// DrillReport is the stored result of a drill (a test restore).
 type DrillReport struct {
 	Product  string `json:"product"`
 	Snapshot string `json:"snapshot"`
@@ -42,13 +42,13 @@ type DrillReport struct {
 	Notes  []Note `json:"notes,omitempty"`
 }
 
-// DrillPrefix is that of the reports of all drills of a product.
+// DrillPrefix returns the key prefix of a product's drill reports.
 func DrillPrefix(product string) string { return Prefix(product) + "drills/" }
 
 // DrillKey is the key of the report of the newest drill of a snapshot.
 func DrillKey(product, id string) string { return DrillPrefix(product) + id + ".json" }
 
-// Phase is a part of the work and how long it took.
+// Phase is one phase of a restore or drill, and its duration.
 type Phase struct {
 	Name    string  `json:"name"` // read, begin, create, load or finish
 	Seconds float64 `json:"seconds"`

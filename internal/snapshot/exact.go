@@ -10,11 +10,13 @@ import (
 // client that made it, or with strings in it that are, and JSON is UTF-8: a text that is
 // not goes in base64, or it would be changed without a word.
 
+// exactObject is the JSON form of an Object. A definition that is not valid UTF-8 goes into CreateBase64.
 type exactObject struct {
 	plainObject
 	CreateBase64 string `json:"createBase64,omitempty"`
 }
 
+// plainObject is Object without its JSON methods.
 type plainObject Object
 
 // MarshalJSON implements json.Marshaler.
@@ -35,11 +37,13 @@ func (o *Object) UnmarshalJSON(data []byte) (err error) {
 	return err
 }
 
+// exactTable is the JSON form of a Table. A definition that is not valid UTF-8 goes into CreateBase64.
 type exactTable struct {
 	plainTable
 	CreateBase64 string `json:"createBase64,omitempty"`
 }
 
+// plainTable is Table without its JSON methods.
 type plainTable Table
 
 // MarshalJSON implements json.Marshaler.
@@ -60,6 +64,7 @@ func (t *Table) UnmarshalJSON(data []byte) (err error) {
 	return err
 }
 
+// encodeText returns text unchanged if it is valid UTF-8, and otherwise in base64.
 func encodeText(text string) (plain, inBase64 string) {
 	if utf8.ValidString(text) {
 		return text, ""

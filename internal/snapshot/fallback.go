@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Load returns the whole manifest of a listed snapshot, from the first place where it can be read, and the store to read the
-// snapshot from. Read takes a piece that is damaged or missing in that store from the next one, and tells Warn.
-// Of a snapshot that lost pieces it returns the manifest, for those who show or verify it, and ErrDamaged.
+// Load reads the full manifest of a listed snapshot from the first store that can supply it, and returns the store to read from. That
+// store falls back on the others for damaged or missing pieces, and calls Warn. For a snapshot with lost deltas it returns ErrDamaged
+// and also the manifest, so that it can be shown or verified.
 func (d *Repository) Load(ctx context.Context, s StoredSnapshot) (NamedStore, Manifest, error) {
 	var failures []error
 	for _, name := range s.Places {
@@ -39,14 +39,14 @@ func (d *Repository) Load(ctx context.Context, s StoredSnapshot) (NamedStore, Ma
 	return NamedStore{}, Manifest{}, errors.Join(failures...)
 }
 
-// Tell passes damage that a reader did without on to Warn.
+// Tell calls Warn, if it is set, with an error that a reader worked around.
 func (d *Repository) Tell(err error) {
 	if d.Warn != nil {
 		d.Warn(err)
 	}
 }
 
-// Bypassed returns what could not be read from a store that Repository.Load returned, and came from another one.
+// Bypassed returns the read errors that a store from Repository.Load worked around by reading from another store.
 func Bypassed(store object.Store) []error {
 	f, ok := store.(*fallbackStore)
 	if !ok {
@@ -57,7 +57,7 @@ func Bypassed(store object.Store) []error {
 	return slices.Clone(f.bypassed)
 }
 
-// fallbackStore is one store for all purposes but Read, for which the other stores stand in. All hold the same bytes.
+// fallbackStore wraps a store so that Read takes damaged or missing pieces from the other stores. All hold the same bytes.
 type fallbackStore struct {
 	object.Store
 	warn func(error)
@@ -68,7 +68,7 @@ type fallbackStore struct {
 	bypassed []error
 }
 
-// readSealed returns a piece from the first store in which it is whole. The error names every store and what is wrong there.
+// readSealed returns the stored bytes of a piece from the first store where they are intact. The error lists each store's failure.
 func (f *fallbackStore) readSealed(ctx context.Context, ref Ref) ([]byte, error) {
 	f.mu.Lock()
 	order := slices.Clone(f.order)
@@ -93,13 +93,14 @@ func (f *fallbackStore) readSealed(ctx context.Context, ref Ref) ([]byte, error)
 	return nil, errors.Join(failures...)
 }
 
+// askLast moves a store to the end of the order in which the stores are read.
 func (f *fallbackStore) askLast(p NamedStore) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.order = append(slices.DeleteFunc(f.order, func(other NamedStore) bool { return other.Name == p.Name }), p)
 }
 
-// bypass tells of a failure that the store named instead made up for, once for each subject.
+// bypass warns, once for each subject, that a read failed and the store named instead supplied the data.
 func (f *fallbackStore) bypass(subject string, failure error, instead string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -8,8 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// sweepView is everything on which it depends what is garbage. All times are of the
-// store's clock.
+// sweepView holds all inputs for deciding which objects of a store are garbage. All times are by the store's clock.
 type sweepView struct {
 	product string
 	entries []object.Entry
@@ -25,7 +24,7 @@ type sweepView struct {
 }
 
 const (
-	// drillsKept is how long reports of drills are kept, and the least of them.
+	// drillsKept is how long drill reports are kept. The newest leastDrillsKept stay regardless.
 	drillsKept      = 400 * 24 * time.Hour
 	leastDrillsKept = 20
 	// leasesKept is how long dead leases are left for persons to see.
@@ -34,15 +33,14 @@ const (
 	clockSlack = 6 * time.Hour
 )
 
-// manifests are the entries of those that expire.
+// manifests returns the listing entries of the manifests that expire.
 func (v sweepView) manifests() []object.Entry {
 	return slices.DeleteFunc(slices.Clone(v.entries), func(e object.Entry) bool { return !slices.Contains(v.expired, e.Key) })
 }
 
-// garbage is what is removed in addition to manifests: data of snapshots that no kept snapshot refers to, unless
-// something of the same snapshot was written within the grace period; old segments of the binary log, but never the
-// last, from which the next continues; and old reports and leases. All other objects were not made by this program, and
-// stay.
+// garbage returns the objects to remove besides manifests: data that no kept snapshot refers to, unless its snapshot wrote something
+// within the grace period; old binary log segments, but never the last, which the next continues; and old reports and leases. Other
+// objects were not made by this program, and stay.
 func (v sweepView) garbage() []object.Entry {
 	latest := map[string]time.Time{} // that anything of a snapshot was written
 	drills, last := 0, ""            // the last segment
@@ -89,7 +87,7 @@ func (v sweepView) garbage() []object.Entry {
 	return garbage
 }
 
-// place is the first part of the entry's key behind the product, and the rest.
+// place splits an object's key, after the product's prefix, into its first directory and the remainder.
 func (v sweepView) place(e object.Entry) (area, rest string) {
 	area, rest, _ = strings.Cut(strings.TrimPrefix(e.Key, Prefix(v.product)), "/")
 	return area, rest

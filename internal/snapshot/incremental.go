@@ -8,10 +8,10 @@ import (
 	"slices"
 )
 
-// Way is how a table gets into a snapshot.
+// Way says how a snapshot backs up one table: reused, as a delta, partly read again, or read in full.
 type Way string
 
-// The ways, from the cheapest. They are written in manifests: append, never rename.
+// The methods of backing up a table, the cheapest first. They are written in manifests: append, never rename.
 const (
 	BySame   Way = "same"   // nothing changed: the parent's chunks and deltas
 	ByDelta  Way = "delta"  // the changed rows on top of these
@@ -19,7 +19,7 @@ const (
 	ByWhole  Way = "whole"  // everything is read again
 )
 
-// What a table costs is reckoned in bytes. What is read from the server is stored too; a
+// The cost of backing up a table is counted in bytes. What is read from the server is stored too; a
 // row of a delta is stored now, read on top at each restore, and read once more when
 // its chunk or its table is read again.
 const (
@@ -33,7 +33,7 @@ const (
 	maxDeltas     = 64
 )
 
-// Parent is what the earlier snapshot says of a table, with the changes since then that are settled: see advance.
+// Parent is one table of the parent snapshot, with the changes that have been applied to it so far.
 type Parent struct {
 	Table   Table
 	Summary TableSummary
@@ -44,8 +44,8 @@ type Parent struct {
 	settled Choice
 }
 
-// advance takes a choice in, so that the next changes can be chosen for. The rows of a delta are stored at once, and of the
-// others only the places of their chunks are remembered. So memory does not grow with the number of changed rows.
+// advance applies a choice to the parent table, so that the next changes can be planned. The rows of a delta are stored at once; of
+// other rows only the indexes of their chunks are kept. So memory does not grow with the number of changed rows.
 func (p *Parent) advance(ctx context.Context, packer *Packer, choice Choice) error {
 	if choice.Way == ByDelta {
 		deltas, err := WriteDelta(ctx, packer, choice.Rows)
@@ -63,7 +63,7 @@ func (p *Parent) advance(ctx context.Context, packer *Packer, choice Choice) err
 	return nil
 }
 
-// Choice is how one table is taken, and what for.
+// Choice says how a snapshot backs up one table, and why.
 type Choice struct {
 	Way Way
 	// Why says what speaks against the cheaper ways, empty for BySame.
@@ -88,9 +88,8 @@ type ChangedRow struct {
 	grows int64 // by so many bytes
 }
 
-// Choose picks the cheapest way for a table as it is defined now. parent is nil
-// when the earlier snapshot lacks it, change is nil when the log has nothing of it.
-// An error says that the change does not fit the table.
+// Choose picks the cheapest way to back up a table. parent is nil if the earlier snapshot lacks the table, and change is nil if
+// the binary log has no changes to it. An error means that the changes do not fit the table.
 func Choose(table Table, parent *Parent, change *TableChanges) (Choice, error) {
 	switch {
 	case parent == nil:
@@ -132,8 +131,7 @@ func Choose(table Table, parent *Parent, change *TableChanges) (Choice, error) {
 	return choice, nil
 }
 
-// gather sorts the rows that are others than before, and reckons the table's new
-// summary from them. It returns about how many bytes they have.
+// gather fills c.Rows with the rows that really changed, in key order, and updates c.Summary. It returns their approximate bytes.
 func (c *Choice) gather(table Table, parent *Parent, change *TableChanges) (added int64, err error) {
 	for _, row := range change.Added {
 		c.Summary.Sum.Add(row)
@@ -180,7 +178,7 @@ func (c *Choice) gather(table Table, parent *Parent, change *TableChanges) (adde
 	return added, nil
 }
 
-// grown is by how many bytes the rows became more.
+// grown returns by how many bytes the changed rows make their table larger.
 func grown(rows []ChangedRow) (bytes int64) {
 	for _, row := range rows {
 		bytes += row.grows
@@ -188,7 +186,7 @@ func grown(rows []ChangedRow) (bytes int64) {
 	return bytes
 }
 
-// keyTable is a table of the key's columns alone.
+// keyTable returns a table definition that has only the key columns of t.
 func keyTable(t Table) Table {
 	out := Table{Database: t.Database, Name: t.Name}
 	for i, place := range t.Key {
@@ -198,7 +196,7 @@ func keyTable(t Table) Table {
 	return out
 }
 
-// placeOf is the place of the chunk that a key belongs to, -1 without chunks.
+// placeOf returns the index of the chunk whose range holds key, or -1 if there are no chunks.
 func placeOf(chunks []Chunk, key RowKey) int {
 	at, _ := slices.BinarySearchFunc(chunks, key, func(c Chunk, key RowKey) int {
 		if c.Upto == nil {
@@ -212,8 +210,8 @@ func placeOf(chunks []Chunk, key RowKey) int {
 	return at
 }
 
-// dirtyChunks are those in which rows changed since they were read: now, or in a
-// delta of the parent's, for the deltas are dropped when chunks are read again.
+// dirtyChunks returns the indexes of the chunks that must be read again, and the cost of that. They include the chunks that the parent's
+// deltas touch, because reading chunks again drops the deltas.
 func dirtyChunks(table Table, parent *Parent, rows []ChangedRow) (dirty []int, cost int64, possible bool) {
 	if !table.Seekable() || len(parent.Data.Chunks) == 0 {
 		return nil, 0, false
@@ -249,7 +247,7 @@ func dirtyChunks(table Table, parent *Parent, rows []ChangedRow) (dirty []int, c
 	return dirty, cost, true
 }
 
-// againstDelta says why the table gets no delta more.
+// againstDelta returns why the table must not get another delta of added bytes, or "" if it may.
 func againstDelta(table Table, parent *Parent, added int64) string {
 	if len(table.Key) == 0 {
 		return "" // its new rows are chunks
@@ -275,10 +273,10 @@ func againstDelta(table Table, parent *Parent, added int64) string {
 	return ""
 }
 
+// autoIncrement matches the AUTO_INCREMENT=n table option in SHOW CREATE TABLE.
 var autoIncrement = regexp.MustCompile(`(?m)(^\).*?) AUTO_INCREMENT=\d+`)
 
-// sameDefinition is whether rows mean the same in both. The next value of
-// AUTO_INCREMENT is in the schema, and not a matter of rows.
+// sameDefinition reports whether two tables have the same definition. It ignores the AUTO_INCREMENT counter, which affects no row.
 func sameDefinition(a, b Table) bool {
 	return (a.Create == b.Create || autoIncrement.ReplaceAllString(a.Create, "$1") == autoIncrement.ReplaceAllString(b.Create, "$1")) &&
 		slices.Equal(a.Columns, b.Columns) && slices.Equal(a.Key, b.Key)

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// KeyOf is the key of a canonical row of a Seekable table.
+// KeyOf extracts the key from a canonical row. The table must be Seekable, that is, have an integer key.
 func (t Table) KeyOf(row []byte) (RowKey, error) {
 	fields, err := SplitRow(row, t.Wires(), nil)
 	if err != nil {
@@ -23,7 +23,7 @@ func (t Table) KeyOf(row []byte) (RowKey, error) {
 	return key, nil
 }
 
-// decimal is a whole number of the binary protocol in decimal.
+// decimal formats an integer of MySQL's binary protocol as decimal text.
 func decimal(field []byte, unsigned bool) (string, error) {
 	var wide [8]byte
 	switch len(field) {

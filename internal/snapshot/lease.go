@@ -15,9 +15,9 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Lease is an object that says that something in the store is in use. It is valid as long as it is rewritten from time
-// to time. Its age is what the store's own clock says, so that no two machines' clocks are compared, and the lease of a
-// dead process soon ends. A nil Lease protects nothing.
+// Lease is an object in the store that marks backups as in use, so that a sweep leaves them. It is valid while it is rewritten
+// regularly, so that of a dead process soon expires. Its age is by the store's clock: no two machines' clocks are compared. A nil Lease
+// protects nothing.
 type Lease struct {
 	store object.Store
 	key   string
@@ -46,12 +46,11 @@ const (
 	leaseSweep  = "sweeps"
 )
 
-// ErrBusy says that another process works in the store. Try again later.
+// ErrBusy means that another process is working in the store. Try again later.
 var ErrBusy = errors.New("the store is in use")
 
-// Hold keeps a snapshot from being swept until End, even if it expires meanwhile. what
-// says in a word what for. The error is object.ErrNotFound when the snapshot is gone; with
-// any other, such as for want of the right to write, one may go on without.
+// Hold takes a lease that keeps a snapshot from being swept until End, even if it expires. what labels the lease. The error is
+// object.ErrNotFound if the snapshot is gone. After any other, such as a denied write, the caller may go on without a lease.
 func Hold(ctx context.Context, store object.Store, product, id, what string) (*Lease, error) {
 	l, err := takeLease(ctx, store, leaseKey(product, leaseReader, id), what)
 	if err != nil {
@@ -124,7 +123,7 @@ func takeLease(ctx context.Context, store object.Store, key, what string) (*Leas
 	return l, nil
 }
 
-// keep renews the lease until End. A renewal that fails is tried again in time.
+// keep renews the lease until End. A failed renewal is retried before the lease expires.
 func (l *Lease) keep(ctx context.Context) {
 	defer close(l.done)
 	tick := time.NewTicker(leaseRenew)
@@ -139,7 +138,7 @@ func (l *Lease) keep(ctx context.Context) {
 	}
 }
 
-// renew counts from before the call: the store's clock cannot have been earlier.
+// renew rewrites the lease. Its age counts from before the call, because the store cannot have dated it earlier.
 func (l *Lease) renew(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
@@ -153,14 +152,14 @@ func (l *Lease) renew(ctx context.Context) error {
 	return nil
 }
 
-// holds says whether the lease is valid, now and for the next moments.
+// holds reports whether the lease is valid, with half of its lifetime as a margin.
 func (l *Lease) holds() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return time.Since(l.renewed) < leaseLife/2
 }
 
-// End gives the lease back. What cannot be removed ends by itself.
+// End releases the lease. If its object cannot be deleted, it expires by itself.
 func (l *Lease) End() {
 	if l == nil {
 		return
@@ -172,8 +171,8 @@ func (l *Lease) End() {
 	_ = l.store.Delete(ctx, l.key)
 }
 
-// liveLeases returns the leases of others that hold, by kind, each by what follows its
-// kind in its key. ours is a lease that was just written, and so tells the store's time.
+// liveLeases lists the valid leases of others: for each kind, the part of their keys after the kind. ours is the key of a lease that was
+// just written, and gives the store's current time.
 func liveLeases(ctx context.Context, store object.Store, product, ours string) (map[string][]string, error) {
 	entries, err := store.List(ctx, Prefix(product)+"leases/")
 	if err != nil {
@@ -186,7 +185,7 @@ func liveLeases(ctx context.Context, store object.Store, product, ours string) (
 	return leasesIn(entries, product, ours, now), nil
 }
 
-// timeAt is when the object was written, by the store's clock.
+// timeAt returns when the object with that key was written, by the store's clock.
 func timeAt(entries []object.Entry, key string) (time.Time, error) {
 	for _, e := range entries {
 		if e.Key == key {
@@ -196,6 +195,7 @@ func timeAt(entries []object.Entry, key string) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("the store does not list %s, which was just written", key)
 }
 
+// leasesIn returns the unexpired leases in a listing, by kind, except the one with the key ours.
 func leasesIn(entries []object.Entry, product, ours string, now time.Time) map[string][]string {
 	live := map[string][]string{}
 	for _, e := range entries {
@@ -208,7 +208,7 @@ func leasesIn(entries []object.Entry, product, ours string, now time.Time) map[s
 	return live
 }
 
-// readersOf are the snapshots that are being read.
+// readersOf returns the IDs of the snapshots that have a reader's lease.
 func readersOf(live map[string][]string) map[string]bool {
 	ids := map[string]bool{}
 	for _, name := range live[leaseReader] {

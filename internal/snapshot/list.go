@@ -16,9 +16,8 @@ import (
 // loadAhead is how many manifests are read at once.
 const loadAhead = 4
 
-// List returns the snapshots of a product, the oldest first. A manifest that cannot be
-// read, or that is not what it should be, is left out, and the error for it names its
-// key; the other snapshots are there all the same. One that expires meanwhile is no error.
+// List returns the snapshots of a product, the oldest first. An unreadable or invalid manifest is left out, with an error that names its
+// key. A snapshot that expires during the listing is no error.
 func List(ctx context.Context, store object.Store, codec *Codec, product string) ([]Manifest, []error) {
 	ids, strange, err := listIDs(ctx, store, product)
 	if err != nil {
@@ -33,8 +32,8 @@ func List(ctx context.Context, store object.Store, codec *Codec, product string)
 	return found, strange
 }
 
-// expired says whether a manifest that was listed, and could not be read for this reason,
-// has gone since. Where it is listed still, "not found" is only what the store says.
+// expired reports whether a listed manifest failed to load with err because it was deleted meanwhile. "Not found" is not trusted
+// while the store still lists it.
 func expired(ctx context.Context, store object.Store, product, id string, err error) bool {
 	if !errors.Is(err, object.ErrNotFound) {
 		return false
@@ -65,7 +64,7 @@ func loadAll(ids []string, load func(id string) (Manifest, error)) (found []Mani
 	return found, bad
 }
 
-// unreadError is about one snapshot, whose manifest the error in it names.
+// unreadError is the failure to read the manifest of one snapshot.
 type unreadError struct {
 	id  string
 	err error
@@ -74,8 +73,8 @@ type unreadError struct {
 func (e *unreadError) Error() string { return e.err.Error() }
 func (e *unreadError) Unwrap() error { return e.err }
 
-// listIDs returns the names of a product's snapshots, the oldest first, without reading
-// any, and an error for each object that is named unlike one.
+// listIDs returns the IDs of a product's snapshots, the oldest first, without reading any manifest. It also returns an error for each
+// object with an invalid name.
 func listIDs(ctx context.Context, store object.Store, product string) (ids []string, strange []error, err error) {
 	entries, err := store.List(ctx, Prefix(product)+"snapshots/")
 	if err != nil {
@@ -85,7 +84,7 @@ func listIDs(ctx context.Context, store object.Store, product string) (ids []str
 	return ids, strange, nil
 }
 
-// idsOf are the snapshots whose manifests are among the entries of a listing.
+// idsOf returns the IDs of the manifests in a listing, and an error for each one with an invalid name.
 func idsOf(entries []object.Entry, product string) (ids []string, strange []error) {
 	for _, e := range entries {
 		name, isManifest := strings.CutPrefix(e.Key, Prefix(product)+"snapshots/")
@@ -102,9 +101,8 @@ func idsOf(entries []object.Entry, product string) (ids []string, strange []erro
 	return ids, strange
 }
 
-// Load reads the manifest of a snapshot. The error names the object: object.ErrNotFound
-// when there is no such snapshot, ErrSealed when it is encrypted for others, ErrDamaged
-// when it is no manifest, or one that contradicts itself.
+// Load reads the manifest of a snapshot. The error names the object, and wraps object.ErrNotFound if there is no such snapshot,
+// ErrSealed if it is encrypted for other keys, or ErrDamaged if it is invalid or inconsistent.
 func Load(ctx context.Context, store object.Store, codec *Codec, product, id string) (Manifest, error) {
 	key := ManifestKey(product, id)
 	if _, err := TimeOfID(id); err != nil {
@@ -124,8 +122,8 @@ func Load(ctx context.Context, store object.Store, codec *Codec, product, id str
 	return m, nil
 }
 
-// PutManifest makes the snapshot exist: everything else of it must be there. An encrypted manifest shows only its
-// Outline without a key. object.ErrConflict when there is another snapshot with its name.
+// PutManifest writes the manifest, which makes the snapshot exist, so all its data must be stored already. Without a key, an encrypted
+// manifest shows only its Outline. The error is object.ErrConflict if another snapshot has that ID.
 func PutManifest(ctx context.Context, store object.Store, codec *Codec, m Manifest) error {
 	body, err := json.MarshalIndent(m, "", " ")
 	if err == nil {
@@ -166,7 +164,7 @@ func decodeManifest(codec *Codec, body []byte) (m Manifest, err error) {
 	return m, nil
 }
 
-// check says whether the manifest can be that of the snapshot of this name.
+// check verifies that the manifest is consistent, and belongs to that product and snapshot ID.
 func (m Manifest) check(product, id string) error {
 	wrong := func(format string, args ...any) error {
 		return fmt.Errorf("%w: "+format, append([]any{ErrDamaged}, args...)...)
@@ -199,7 +197,7 @@ func (m Manifest) check(product, id string) error {
 	return nil
 }
 
-// checkPlace says whether a manifest may refer to an object of the product. A forged manifest must not cause other
+// checkPlace verifies that the reference is well formed and points into the product's data. A forged manifest must not cause other
 // objects to be read, kept or used as rows.
 func (r Ref) checkPlace(product string) error {
 	sum, err := hex.DecodeString(r.SHA256)

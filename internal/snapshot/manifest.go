@@ -72,7 +72,7 @@ type Manifest struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Role is the part that a server has in replication.
+// Role is a server's role in replication: master or replica.
 type Role string
 
 // The roles.
@@ -81,7 +81,7 @@ const (
 	RoleReplica Role = "replica"
 )
 
-// TableSummary is what a manifest says of one table.
+// TableSummary is a manifest's entry for one table: its row count, size and content hash.
 type TableSummary struct {
 	TableID
 	Rows int64 `json:"rows"`
@@ -103,7 +103,7 @@ func (m Manifest) Summaries() map[TableID]TableSummary {
 	return summaries
 }
 
-// Totals sum a snapshot up.
+// Totals are the counts and sizes of a whole snapshot.
 type Totals struct {
 	Tables int   `json:"tables"`
 	Rows   int64 `json:"rows"`
@@ -113,8 +113,7 @@ type Totals struct {
 	StoredBytes int64 `json:"storedBytes"`
 }
 
-// Ref is a whole object, or a piece of one, as stored: compressed, and encrypted if the
-// store is.
+// Ref locates stored bytes, a whole object or a range of one, and has their checksum. They are compressed, and may be encrypted.
 type Ref struct {
 	Key    string `json:"key"`
 	Offset int64  `json:"offset,omitempty"`
@@ -127,7 +126,7 @@ type Catalog struct {
 	Tables []TableData `json:"tables"`
 }
 
-// TableData is where a table's rows are: all of Chunks, then each of Deltas on top, in order.
+// TableData locates the rows of one table: all of Chunks, with each of Deltas applied on top in order.
 type TableData struct {
 	TableID
 	Chunks []Chunk `json:"chunks"`
@@ -147,8 +146,8 @@ type Chunk struct {
 	Upto  RowKey `json:"upto,omitempty"`
 }
 
-// Delta is a set of changed rows: canonical rows whose keys are to be deleted, if
-// present, before all the rows of Upserts are put in. Both are laid out as a chunk.
+// Delta is a set of changed rows in an incremental snapshot: keys to delete if present, and then rows to upsert. Both are stored in the
+// format of a chunk.
 type Delta struct {
 	Deletes *Chunk `json:"deletes,omitempty"` // rows with the key's columns alone
 	Upserts *Chunk `json:"upserts,omitempty"`
@@ -159,7 +158,7 @@ type Delta struct {
 	Touches [][2]int `json:"touches,omitempty"`
 }
 
-// Raw returns the bytes of its canonical rows and keys.
+// Raw returns the uncompressed size of the delta's rows and keys, in bytes.
 func (d Delta) Raw() int64 { return deref(d.Deletes).Raw + deref(d.Upserts).Raw }
 
 // RowKey is a value of a Seekable table's key: a decimal number for each of its columns.

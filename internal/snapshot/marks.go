@@ -10,15 +10,15 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Marks remembers which objects catalogs refer to, since that never changes and
-// catalogs are large. It may be used by many goroutines at once; its zero value is empty.
+// Marks caches which objects each catalog refers to, because that never changes and catalogs are large. It is safe for concurrent
+// use, and its zero value is empty.
 type Marks struct {
 	mu      sync.Mutex
 	objects map[string][]string // by the SHA-256 of the catalog
 	names   map[string]string   // one copy of each name
 }
 
-// add marks what the snapshot refers to.
+// add adds to marked the keys of all objects that snapshot m refers to.
 func (k *Marks) add(ctx context.Context, store object.Store, codec *Codec, m Manifest, marked map[string]bool) error {
 	marked[m.Schema.Key], marked[m.Catalog.Key] = true, true
 	objects, err := k.of(ctx, store, codec, m)
@@ -28,7 +28,7 @@ func (k *Marks) add(ctx context.Context, store object.Store, codec *Codec, m Man
 	return err
 }
 
-// of are the keys of the objects that hold the snapshot's rows.
+// of returns the keys of the objects that hold the snapshot's rows.
 func (k *Marks) of(ctx context.Context, store object.Store, codec *Codec, m Manifest) ([]string, error) {
 	k.mu.Lock()
 	objects, known := k.objects[m.Catalog.SHA256]
@@ -88,7 +88,7 @@ func keysIn(catalog []byte) (keys []string, err error) {
 	}
 }
 
-// forget drops all but the catalogs of these snapshots.
+// forget drops all cache entries except those of the kept snapshots.
 func (k *Marks) forget(kept []Manifest) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -23,7 +23,7 @@ func (c Column) MayHideMembers() bool {
 	return (c.Kind == "enum" || c.Kind == "set") && strings.Contains(c.Type, "?") && slices.Contains(wideCharsets, c.Charset)
 }
 
-// MembersOf returns a column's entry in Members.
+// MembersOf returns the recorded ENUM or SET members of a column.
 func (t Table) MembersOf(column string) (m Members, found bool) {
 	at := slices.IndexFunc(t.Members, func(m Members) bool { return m.Column == column })
 	if at < 0 {
@@ -32,13 +32,13 @@ func (t Table) MembersOf(column string) (m Members, found bool) {
 	return t.Members[at], true
 }
 
-// HiddenMembersWarning is the warning about a column whose members a snapshot has only as MySQL shows them.
+// HiddenMembersWarning returns the warning for an ENUM or SET column whose four-byte characters the snapshot has only as "?".
 func HiddenMembersWarning(id TableID, c Column) string {
 	return fmt.Sprintf("column %s of table %s has members with \"?\". MySQL shows four-byte characters such as emoji in this way, and "+
 		"they are restored as \"?\". Each row keeps the number of its member", c.Name, id)
 }
 
-// UncheckedMembers returns the warnings that a snapshot of an earlier release lacks.
+// UncheckedMembers returns warnings for the ENUM and SET columns whose members may be inexact, in a snapshot of an earlier release.
 func (s Schema) UncheckedMembers() (warnings []string) {
 	for _, t := range s.Tables {
 		for _, c := range t.Columns {

@@ -27,17 +27,17 @@ import (
 //	product.json            the product's policy of the inventory
 //	address.json            in the watchers' store: where the backups are
 
-// Prefix is that of all objects of a product.
+// Prefix returns the key prefix of all backup objects of a product.
 func Prefix(product string) string { return "copies/" + product + "/" }
 
 // ManifestKey is the key of a snapshot's manifest.
 func ManifestKey(product, id string) string { return Prefix(product) + "snapshots/" + id + ".json" }
 
-// DataPrefix is that of what a snapshot wrote.
+// DataPrefix returns the key prefix of the objects that one snapshot wrote.
 func DataPrefix(product, id string) string { return Prefix(product) + "data/" + id + "/" }
 
-// IsImmutable says whether the object of that key is written once and for long: what an
-// object lock may protect. Leases are renewed and given back.
+// IsImmutable reports whether the object with that key is written once and kept, so that an S3 object lock may protect it. Leases are
+// not: they are rewritten and deleted.
 func IsImmutable(key string) bool {
 	area := strings.SplitN(key, "/", 4)
 	return len(area) == 4 && area[0] == "copies" && slices.Contains([]string{"snapshots", "data", "binlog", "cuts"}, area[2])
@@ -45,8 +45,8 @@ func IsImmutable(key string) bool {
 
 const idTime = "20060102T150405Z"
 
-// NewID is the name of a snapshot: when it began, the chain's epoch, and six digits. Two of those are the fraction of the second,
-// so that IDs sort by time. Four are random, so that two services that know nothing of each other never share one.
+// NewID returns a new snapshot ID: the start time, the chain's epoch, and six hex digits. Two are the fraction of the second, so that
+// IDs sort by time. Four are random, so that independent services never share an ID.
 func NewID(at time.Time, epoch uint64) string {
 	digits := [3]byte{byte(int64(at.Nanosecond()) * 256 / int64(time.Second))}
 	_, _ = rand.Read(digits[1:]) // never fails (documentation of crypto/rand)
@@ -55,7 +55,7 @@ func NewID(at time.Time, epoch uint64) string {
 
 var idForm = regexp.MustCompile(`^\d{8}T\d{6}Z-e\d+-[0-9a-f]{6}$`)
 
-// TimeOfID is when the snapshot of that name began. The error says what a name is like.
+// TimeOfID returns the start time that a snapshot ID encodes. The error shows an example of a valid ID.
 func TimeOfID(id string) (time.Time, error) {
 	if !idForm.MatchString(id) {
 		return time.Time{}, fmt.Errorf("%q is not the name of a snapshot, such as 20261128T190000Z-e3-1f2e3d", id)
@@ -64,7 +64,7 @@ func TimeOfID(id string) (time.Time, error) {
 	return time.Parse(idTime, at)
 }
 
-// TablesText names some tables, and says how many more there are.
+// TablesText lists the first few table names for a message, and counts the others.
 func TablesText(tables []TableID) string {
 	names := make([]string, len(tables))
 	for i, id := range tables {

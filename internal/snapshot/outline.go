@@ -32,19 +32,19 @@ type Outline struct {
 	Checked  bool      `json:"checked,omitempty"`
 }
 
-// sealedHow is how an outline begins, and so how an encrypted manifest does.
+// sealedHow names the encryption of a manifest. outlineMagic is the start of every encrypted manifest.
 const (
 	sealedHow    = "age"
 	outlineMagic = `{"sealed":"age",`
 )
 
-// Sealed reports whether only the outline of the snapshot could be read, for want of the identity.
+// Sealed reports whether the manifest could not be decrypted, so that it has only the fields of its Outline.
 func (m Manifest) Sealed() bool { return m.Format == 0 }
 
 // OnlyEncrypts reports whether the codec has the public key alone, and so cannot read what it writes.
 func (b *Codec) OnlyEncrypts() bool { return b.Encrypts() && len(b.keys.Identities) == 0 }
 
-// decodeOutline decodes what is open of a manifest. The error is ErrDamaged when it has no outline.
+// decodeOutline decodes the unencrypted first line of an encrypted manifest. The error is ErrDamaged if there is none.
 func decodeOutline(body []byte, product, id string) (Manifest, error) {
 	began, err := TimeOfID(id)
 	if err != nil {
@@ -65,8 +65,8 @@ func decodeOutline(body []byte, product, id string) (Manifest, error) {
 		Role: outline.Role, GTIDs: outline.GTIDs}, nil
 }
 
-// OwnData returns the objects that a sealed, full snapshot wrote. Their checksums are encrypted, but their size is known: the
-// error is ErrDamaged when they are smaller than what was written.
+// OwnData lists the objects that a full snapshot wrote, without decrypting it. Their checksums are encrypted but their total size is
+// known: the error is ErrDamaged if they are smaller.
 func OwnData(ctx context.Context, store object.Store, m Manifest) ([]object.Entry, error) {
 	prefix := DataPrefix(m.Product, m.ID)
 	entries, err := store.List(ctx, prefix)
@@ -83,7 +83,7 @@ func OwnData(ctx context.Context, store object.Store, m Manifest) ([]object.Entr
 	return entries, nil
 }
 
-// sealManifest encrypts a manifest and puts its outline before it.
+// sealManifest encrypts a manifest, and puts its unencrypted Outline before it.
 func sealManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
 	outline, err := json.Marshal(Outline{Sealed: sealedHow, Epoch: m.Epoch, Point: m.Point, Full: m.Full, Diverged: m.Diverged,
 		Physical: m.Physical, Finished: m.Finished, StallMs: m.StallMs, Totals: m.Totals,
@@ -94,7 +94,7 @@ func sealManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
 	return codec.Seal(append(outline, '\n'), body)
 }
 
-// cutOutline parts the outline from what is encrypted.
+// cutOutline splits an encrypted manifest into its unencrypted first line and the encrypted remainder.
 func cutOutline(body []byte) (outline, sealed []byte, is bool) {
 	if !bytes.HasPrefix(body, []byte(outlineMagic)) {
 		return nil, body, false

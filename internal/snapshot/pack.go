@@ -38,8 +38,8 @@ func NewPacker(store object.Store, codec *Codec, prefix string) *Packer {
 	return &Packer{store: store, codec: codec, prefix: prefix, number: 1}
 }
 
-// Add seals a piece and says where it will be. It is there after a later Flush. After
-// an error, which names the object, the pack is gone and the Packer of no more use.
+// Add compresses and encrypts a piece, appends it to the pack and returns its location. It is stored only after a Flush. After an error,
+// which names the object, the pack is discarded and the Packer is unusable.
 func (p *Packer) Add(ctx context.Context, plain []byte) (Ref, error) {
 	ref, err := p.add(ctx, plain)
 	if err != nil {
@@ -73,7 +73,7 @@ func (p *Packer) add(ctx context.Context, plain []byte) (Ref, error) {
 	return p.last, nil
 }
 
-// Flush completes the pack of what was added since the last one, if anything was.
+// Flush completes the upload of the current pack, if there is one.
 func (p *Packer) Flush(ctx context.Context) error {
 	if p.upload == nil {
 		return nil
@@ -87,8 +87,8 @@ func (p *Packer) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Close removes what was added and not flushed. It may be called at any time and
-// outlives its caller's context; what it cannot remove, a sweep does.
+// Close aborts the upload of what was added and not flushed. It may be called at any time, also after the caller's context has ended. A
+// sweep removes what it cannot.
 func (p *Packer) Close() {
 	if p.upload == nil {
 		return
@@ -99,7 +99,7 @@ func (p *Packer) Close() {
 
 func (p *Packer) key() string { return fmt.Sprintf("%s%06d", p.prefix, p.number) }
 
-// PutSealed seals a whole object and writes it where nothing is yet.
+// PutSealed compresses and encrypts plain, and writes it as a new object under key.
 func PutSealed(ctx context.Context, store object.Store, codec *Codec, key string, plain []byte) (Ref, error) {
 	sealed, err := codec.Seal(nil, plain)
 	if err != nil {
@@ -108,7 +108,7 @@ func PutSealed(ctx context.Context, store object.Store, codec *Codec, key string
 	return putOnce(ctx, store, key, sealed)
 }
 
-// putOnce writes an object where nothing is yet, unless it is this very one.
+// putOnce writes a new object. It is no error if the same object exists already.
 func putOnce(ctx context.Context, store object.Store, key string, body []byte) (Ref, error) {
 	ref := refTo(key, body)
 	upload, err := store.Upload(ctx, key)
@@ -125,8 +125,8 @@ func putOnce(ctx context.Context, store object.Store, key string, body []byte) (
 	return ref, nil
 }
 
-// commit makes an upload an object. Its reply may be lost, so what the error of one
-// that took would be is read: the last piece tells whether the object is ours.
+// commit completes an upload. A lost reply can make a successful commit look like a conflict or an outage, so it then reads the
+// last piece back to see whether the object is ours.
 func commit(ctx context.Context, store object.Store, upload object.Upload, last Ref) error {
 	err := upload.Commit(ctx, object.IfAbsent)
 	if !errors.Is(err, object.ErrConflict) && !errors.Is(err, object.ErrUnavailable) {
@@ -141,20 +141,20 @@ func commit(ctx context.Context, store object.Store, upload object.Upload, last 
 	return nil
 }
 
-// abort forgets the error: what is left in the store is swept some day.
+// abort cancels an upload and ignores errors: a later sweep removes what is left.
 func abort(upload object.Upload) {
 	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
 	defer cancel()
 	_ = upload.Abort(ctx)
 }
 
+// refTo returns the reference to a whole object with these stored bytes.
 func refTo(key string, sealed []byte) Ref {
 	sum := sha256.Sum256(sealed)
 	return Ref{Key: key, Bytes: int64(len(sealed)), SHA256: hex.EncodeToString(sum[:])}
 }
 
-// Read returns what ref refers to, opened. The error names the object, and the place
-// in it, that is missing or not what was written.
+// Read reads, verifies, decrypts and decompresses the data at ref. The error names the object and the range that is missing or damaged.
 func Read(ctx context.Context, store object.Store, codec *Codec, ref Ref) ([]byte, error) {
 	return ReadInto(ctx, nil, store, codec, ref)
 }
@@ -172,6 +172,7 @@ func ReadInto(ctx context.Context, buffer []byte, store object.Store, codec *Cod
 	return plain, nil
 }
 
+// readSealed reads the bytes at ref as they are stored, and verifies their checksum.
 func readSealed(ctx context.Context, store object.Store, ref Ref) ([]byte, error) {
 	if several, ok := store.(*fallbackStore); ok {
 		return several.readSealed(ctx, ref)
@@ -186,6 +187,7 @@ func readSealed(ctx context.Context, store object.Store, ref Ref) ([]byte, error
 	return sealed, nil
 }
 
+// check returns ErrDamaged unless the stored bytes have the reference's size and SHA-256.
 func (r Ref) check(sealed []byte) error {
 	if got := refTo(r.Key, sealed); got.Bytes != r.Bytes || got.SHA256 != r.SHA256 {
 		return fmt.Errorf("%s: %w", r, ErrDamaged)

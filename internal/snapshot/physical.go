@@ -39,15 +39,15 @@ const (
 	mostPackers = 3
 )
 
-// Logical says whether the snapshot holds rows, which any server can load and on which an incremental snapshot can build.
+// Logical reports whether the snapshot holds rows, not files. Any server can load it, and an incremental snapshot can build on it.
 func (m Manifest) Logical() bool { return !m.Physical }
 
 // Path returns the file that an entry of a physical base stands for, relative to the data directory: Database is its directory and
 // Name its name. An entry without a Name is the directory itself.
 func (t TableID) Path() string { return path.Join(t.Database, t.Name) }
 
-// TakePhysical takes a physical base. Of the request it does not use Source, Parent, Changes and Full. As with Take, nothing that it
-// stored belongs to a snapshot if it fails.
+// TakePhysical takes a physical base: a backup of the data directory's files. It ignores Source, Parent, Changes and Full of the
+// request. If it fails, what it stored belongs to no snapshot.
 func TakePhysical(ctx context.Context, r TakeRequest, cloner Cloner) (m Manifest, err error) {
 	m = Manifest{Format: FormatPhysical, Physical: true, Product: r.Product, Epoch: r.Epoch, Server: r.Server,
 		Started: time.Now().UTC(), Full: true}
@@ -101,12 +101,13 @@ func TakePhysical(ctx context.Context, r TakeRequest, cloner Cloner) (m Manifest
 	return m, err
 }
 
-// placeSum is the Sum of a chunk of a file. It binds the stored bytes to their place. Releases up to 0.3.0 left it zero.
+// placeSum returns the Sum of a chunk of a physical base, which ties its stored bytes to its file and position. Releases up to 0.3.0
+// left it zero.
 func (t TableData) placeSum(at int) Sum {
 	return sumOf(fmt.Appendf(nil, "%s %d %s", t.Chunks[at].SHA256, at, t.Path()))
 }
 
-// listFiles returns the catalog of a data directory. Its chunks have their sizes, and no places in a store yet.
+// listFiles returns the catalog of a data directory. Its chunks have sizes, but no location in a store yet.
 func listFiles(dir string) (c Catalog, err error) {
 	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || name == "." {
@@ -133,7 +134,7 @@ func listFiles(dir string) (c Catalog, err error) {
 	return c, err
 }
 
-// FilePiece is a chunk of a physical base, and where it belongs.
+// FilePiece is a chunk of a physical base, with its file and offset.
 type FilePiece struct {
 	Path  string // see TableID.Path
 	At    int64  // the offset in the file
@@ -194,7 +195,7 @@ func readAt(name string, at int64, into []byte) error {
 	return nil
 }
 
-// CheckFileBytes says whether plain can be what this chunk of a physical base holds. The error wraps ErrDamaged.
+// CheckFileBytes verifies that plain has the size of this chunk of a physical base. The error wraps ErrDamaged.
 func (c Chunk) CheckFileBytes(plain []byte) error {
 	if int64(len(plain)) != c.Raw {
 		return fmt.Errorf("%s: %w: it holds %d bytes of the file, not %d", c.Ref, ErrDamaged, len(plain), c.Raw)

@@ -71,7 +71,7 @@ func WritePolicy(ctx context.Context, store object.Store, product string, p Poli
 	return putSummed(ctx, store, PolicyKey(product), p)
 }
 
-// productPolicyKey is the key of the product's policy of the inventory, which the watchers take with them when they are lost.
+// productPolicyKey returns the key of the backup of the product's inventory policy, which would otherwise be lost with the watchers.
 func productPolicyKey(product string) string { return Prefix(product) + "product.json" }
 
 // ReadProductPolicy reads the policy that the product had in the inventory. Its errors are those of ReadPolicy.
@@ -79,12 +79,12 @@ func ReadProductPolicy(ctx context.Context, store object.Store, product string) 
 	return getSummed[topology.Policy](ctx, store, productPolicyKey(product))
 }
 
-// WriteProductPolicy replaces one store's copy of it.
+// WriteProductPolicy writes the product's inventory policy to one store, replacing the earlier copy.
 func WriteProductPolicy(ctx context.Context, store object.Store, product string, p topology.Policy) error {
 	return putSummed(ctx, store, productPolicyKey(product), p)
 }
 
-// Address says in the watchers' store where a product's backups are, if they have a store of their own. A new dump host looks there.
+// Address is a record in the watchers' store that points to a product's separate backup store. A new dump host reads it.
 type Address struct {
 	URL string `json:"url"`
 	// Here is the URL of the watchers' store, as the writer knew it.
@@ -98,7 +98,7 @@ func ReadAddress(ctx context.Context, store object.Store, product string) (Addre
 	return getSummed[Address](ctx, store, addressKey(product))
 }
 
-// WriteAddress replaces it.
+// WriteAddress writes the Address of a product's backups, replacing the earlier one.
 func WriteAddress(ctx context.Context, store object.Store, product string, a Address) error {
 	return putSummed(ctx, store, addressKey(product), a)
 }
@@ -122,7 +122,7 @@ func (p Policy) String() string {
 	return fmt.Sprintf("retention %s; %s; stores: %s", retention, encryption, strings.Join(stores, ", "))
 }
 
-// FoundPolicy is what one store says about the policy of its backups.
+// FoundPolicy is the result of reading the backup policy from one store.
 type FoundPolicy struct {
 	// Policy is nil if the store has none that can be read.
 	Policy *Policy

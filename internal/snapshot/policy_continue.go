@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// PolicyPart is a part of a Policy that a person can give up.
+// PolicyPart is a part of a Policy that an operator can weaken, such as retention or encryption.
 type PolicyPart string
 
 // The parts of a policy, as the command line names them.
@@ -20,15 +20,15 @@ const (
 	PartStores     PolicyPart = "stores"
 )
 
-// PolicyParts are all of them.
+// PolicyParts lists every PolicyPart.
 var PolicyParts = []PolicyPart{PartRetention, PartEncryption, PartObjectLock, PartStores}
 
-// weakenCommand is the command that gives a part up.
+// weakenCommand returns the quoted command that weakens a part of the policy, for messages.
 func weakenCommand(part PolicyPart) string {
 	return fmt.Sprintf("%q", "failoverd backup run --weaken "+part)
 }
 
-// ConfiguredPolicy is what a dump service's configuration says. What it leaves out is continued from the stores.
+// ConfiguredPolicy is the backup policy in a dump service's configuration. Values that it omits come from the stored policy.
 type ConfiguredPolicy struct {
 	Retention PartialRetention
 	// Recipients are those that it names, and OfIdentity the public keys of its identity.
@@ -38,7 +38,7 @@ type ConfiguredPolicy struct {
 	Weaken []PolicyPart
 }
 
-// Continuation is the policy that is in force for a configuration.
+// Continuation is the backup policy in force after the configuration is merged with the stored policy, and the resulting warnings.
 type Continuation struct {
 	Policy Policy
 	// Weaker has a sentence for each value of the configuration that is not applied. Unknown says why the retention is not known.
@@ -54,8 +54,8 @@ type Continuation struct {
 	Provisional bool
 }
 
-// ContinuePolicy decides the policy. found is by the URL of the store, and has at least the configured ones. last is the policy that
-// this process has followed so far, or nil.
+// ContinuePolicy merges the configured backup policy with the stored one. found is keyed by store URL, and includes all configured
+// stores. last is the policy that this process has followed so far, or nil.
 func ContinuePolicy(c ConfiguredPolicy, found map[string]FoundPolicy, last *Policy, now time.Time) Continuation {
 	k := continuing{ConfiguredPolicy: c, found: found, stored: MergePolicies(found, last)}
 	var was Policy
@@ -83,9 +83,10 @@ func ContinuePolicy(c ConfiguredPolicy, found map[string]FoundPolicy, last *Poli
 // answered reports whether the store could be read, even if its policy is damaged.
 func (f FoundPolicy) answered() bool { return f.Err == nil || errors.Is(f.Err, ErrDamaged) }
 
-// ErrWouldBePlain is the Halt of a configuration without encryption.
+// ErrWouldBePlain stops backups when no encryption is configured, but the earlier backups are or may be encrypted.
 var ErrWouldBePlain = errors.New("no unencrypted backup is written")
 
+// continuing holds the state of one call of ContinuePolicy.
 type continuing struct {
 	ConfiguredPolicy
 	Continuation
@@ -93,8 +94,10 @@ type continuing struct {
 	stored *Policy // nil if no copy can be read
 }
 
+// weakens reports whether the operator allows this part of the stored policy to be weakened.
 func (k *continuing) weakens(part PolicyPart) bool { return slices.Contains(k.Weaken, part) }
 
+// keep records that a configured value is ignored because the stored one is stronger.
 func (k *continuing) keep(part PolicyPart, format string, args ...any) {
 	k.Weaker = append(k.Weaker, fmt.Sprintf(format, args...)+". The stored value stays in force. "+weakenCommand(part)+" accepts the change")
 }
@@ -109,8 +112,8 @@ func (k *continuing) unread() (errs error) {
 	return errs
 }
 
-// stores are the configured ones with the stronger object lock each, and then the stored ones that the configuration leaves out.
-// A copy cannot be told from a moved store, so the stores that either names are unconfirmed until a configuration names them.
+// stores sets the policy's stores: the configured ones, each with the stronger object lock, then the stored ones that the
+// configuration omits. A copied store looks like a moved one, so the stores that either names stay unconfirmed until configured.
 func (k *continuing) stores(was Policy) {
 	stores, left := slices.Clone(k.Stores), slices.Concat(was.Stores, was.Unconfirmed)
 	matched := make([]bool, len(stores))
@@ -142,6 +145,7 @@ func (k *continuing) stores(was Policy) {
 	k.Policy.Stores = stores
 }
 
+// withhold lists a store as unconfirmed, so that it gets no backups, and warns about it.
 func (k *continuing) withhold(s PolicyStore) {
 	k.Policy.Unconfirmed = append(k.Policy.Unconfirmed, s)
 	k.Warnings = append(k.Warnings, fmt.Sprintf("store %s (%s) gets no backups: only the policy of a copied or moved store names it. "+
@@ -153,6 +157,7 @@ func hasStore(stores []PolicyStore, s PolicyStore) bool {
 	return slices.ContainsFunc(stores, func(other PolicyStore) bool { return other.URL == s.URL })
 }
 
+// lock returns the stronger of a store's configured and stored object locks, unless the operator has weakened it.
 func (k *continuing) lock(s PolicyStore, stored ObjectLock) ObjectLock {
 	if k.weakens(PartObjectLock) || !strings.HasPrefix(s.URL, "s3:") { // a directory has no lock
 		return s.Lock
@@ -164,6 +169,7 @@ func (k *continuing) lock(s PolicyStore, stored ObjectLock) ObjectLock {
 	return lock
 }
 
+// retention sets the policy's retention. It is never shorter than the stored one unless the operator has weakened it.
 func (k *continuing) retention(was Policy) {
 	named := k.Retention != PartialRetention{}
 	switch {
@@ -187,6 +193,7 @@ func (k *continuing) retention(was Policy) {
 	}
 }
 
+// encryption sets the policy's recipients, or halts backups that would be unencrypted by mistake.
 func (k *continuing) encryption(was Policy) {
 	p := &k.Policy
 	switch {
@@ -209,7 +216,7 @@ func (k *continuing) encryption(was Policy) {
 	}
 }
 
-// whyNotPlain refuses plain backups after encrypted ones, and where it is not known what came before.
+// whyNotPlain returns an error if the earlier backups are encrypted, or if that cannot be found out.
 func (k *continuing) whyNotPlain() error {
 	var newest FoundPolicy
 	for _, f := range k.found {
@@ -233,8 +240,8 @@ func (k *continuing) whyNotPlain() error {
 
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
-// MergePolicies returns the one policy that the copies stand for, or nil if there is none. last may be nil. Copies differ after a
-// store was away. The stronger value counts then, unless a person has weakened the policy since.
+// MergePolicies merges the stores' copies of the policy and last, which may be nil. It returns nil if there is none. Copies differ after
+// a store was unavailable. The stronger value then wins, unless an operator has weakened the policy since.
 func MergePolicies(found map[string]FoundPolicy, last *Policy) *Policy {
 	var copies []Policy
 	for _, f := range found {
@@ -295,7 +302,7 @@ func (p Policy) RecipientsWith(others []string) []string {
 	return all
 }
 
-// Equal reports whether both govern backups alike, and go back to the same weakening.
+// Equal reports whether two policies have the same settings, and were last weakened at the same time.
 func (p Policy) Equal(other Policy) bool {
 	return p.Keeps() == other.Keeps() && slices.Equal(p.Recipients, other.Recipients) && p.Plain == other.Plain &&
 		slices.Equal(p.Stores, other.Stores) && slices.Equal(p.Unconfirmed, other.Unconfirmed) && p.Weakened.Equal(other.Weakened)

@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// readBack checks a snapshot before it is listed: the pieces of each table add up to its sum, and the store returns what the
-// snapshot wrote. It needs no key to decrypt.
+// readBack checks a new snapshot before its manifest is written: each table's pieces add up to its sum, and the store returns what
+// was written. It needs no private key.
 func readBack(ctx context.Context, store object.Store, m Manifest, catalog Catalog) error {
 	if err := catalog.check(m); err != nil {
 		return err
@@ -25,7 +25,7 @@ func readBack(ctx context.Context, store object.Store, m Manifest, catalog Catal
 	})
 }
 
-// missingObject names an object that an earlier snapshot refers to and that is gone or cut off, or returns "".
+// missingObject returns the key of an object that snapshot m refers to and that is missing or truncated, or "".
 func missingObject(ctx context.Context, store object.Store, m Manifest, catalog Catalog) (string, error) {
 	sizes, err := sizesIn(ctx, store, m.Product)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// tablePlan is how a table is taken. Without pieces it is read whole.
+// tablePlan says which parts of a table a snapshot reuses and which it reads. Without pieces, the table is read in full.
 type tablePlan struct {
 	Way Way
 	Why string
@@ -34,15 +34,14 @@ func (p tablePlan) reads() (n int) {
 	return n
 }
 
-// piece is either chunks of an earlier snapshot or a range that is read.
+// piece is one part of a tablePlan: either chunks to reuse from an earlier snapshot, or a key range to read.
 type piece struct {
 	Keep []Chunk
 	Read *Range
 }
 
-// reading turns ranges of tables into stored chunks. Sessions read (as many as there
-// are workers), sealers hash, compress and store; between them go buffers, of which
-// there is a fixed number.
+// reading is the pipeline that turns key ranges of tables into stored chunks. One session for each worker reads rows; other
+// goroutines hash, compress and store them. A fixed number of buffers passes between the two.
 type reading struct {
 	request TakeRequest
 	point   Point
@@ -95,7 +94,7 @@ func newReading(r TakeRequest, id string, point Point, schema Schema) *reading {
 	return d
 }
 
-// job is a range to be read.
+// job is one key range of a table for a worker to read.
 type job struct {
 	table, piece int
 	read         Range
@@ -110,7 +109,7 @@ type filled struct {
 	plain []byte
 }
 
-// run reads what the plans say and returns where everything is.
+// run reads and stores the ranges that the plans name, and returns the snapshot's catalog.
 func (d *reading) run(ctx context.Context, plans []tablePlan) (Catalog, error) {
 	all, ctx := errgroup.WithContext(ctx)
 	jobs := make(chan job)
@@ -154,8 +153,8 @@ func (d *reading) run(ctx context.Context, plans []tablePlan) (Catalog, error) {
 	return catalog, nil
 }
 
-// order gives out the ranges: what keeps the applier waiting first, then the largest
-// tables, so that none of them is left for one worker at the end.
+// order sends the ranges to the workers. Non-InnoDB tables go first, because they keep the applier waiting. Then come the largest
+// tables, so that none is left to a single worker at the end.
 func (d *reading) order(ctx context.Context, plans []tablePlan, jobs chan<- job) error {
 	var order []int
 	for i, plan := range plans {
@@ -203,7 +202,7 @@ func (d *reading) order(ctx context.Context, plans []tablePlan, jobs chan<- job)
 	return nil
 }
 
-// begin notes how many ranges of a table are to be read.
+// begin records how many ranges of a table will be read, and releases the table if there are none.
 func (d *reading) begin(ctx context.Context, table int, plan tablePlan) error {
 	reads := plan.reads()
 	d.mu.Lock()
@@ -218,7 +217,7 @@ func (d *reading) begin(ctx context.Context, table int, plan tablePlan) error {
 	return d.point.Done(ctx, d.tables[table])
 }
 
-// sent notes that the server has sent a range, and releases the table after its last.
+// sent records that the server has sent a whole range, and releases the table after its last range.
 func (d *reading) sent(ctx context.Context, table int) error {
 	d.mu.Lock()
 	d.unsent[table]--
@@ -230,8 +229,8 @@ func (d *reading) sent(ctx context.Context, table int) error {
 	return d.point.Done(ctx, d.tables[table])
 }
 
-// read cuts the rows of a range into chunks. Each but the last ends with a row whose
-// key is its bound, so that it can be read again by itself.
+// read reads one key range and splits its rows into chunks. Each chunk but the last ends at the key of its last row, so that it can
+// be read again by itself.
 func (d *reading) read(ctx context.Context, worker int, j job, out chan<- filled) error {
 	t := d.tables[j.table]
 	next := filled{job: j}
@@ -321,7 +320,7 @@ func (d *reading) seal(ctx context.Context, packer *Packer, in <-chan filled) er
 	return nil
 }
 
-// stored notes a chunk, and lets the caller know.
+// stored records a stored chunk, and reports the progress.
 func (d *reading) stored(f filled, bytes int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -356,8 +355,8 @@ func sumRows(plain []byte) (Sum, error) {
 	return sum, err
 }
 
-// assemble puts the chunks of a table in order. One without rows is left out, and its
-// neighbour answers for its keys too, so that there is no gap.
+// assemble returns a table's reused and newly read chunks in key order. It drops empty chunks, and extends a neighbour over their
+// range so that no gap remains.
 func assemble(t Table, plan tablePlan, read [][]Chunk) []Chunk {
 	var out []Chunk
 	var after RowKey

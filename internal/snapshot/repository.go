@@ -15,14 +15,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// NamedStore is a store of copies and what it is called.
+// NamedStore is a backup store with its configured name.
 type NamedStore struct {
 	Name  string
 	Store object.Store
 }
 
-// Repository is all places where the copies of one product are, the preferred one first. It
-// remembers the summaries of manifests, which never change.
+// Repository is the set of stores that hold one product's backups, the preferred one first. It caches the summaries of manifests, which
+// never change.
 type Repository struct {
 	Product string
 	Places  []NamedStore
@@ -31,19 +31,18 @@ type Repository struct {
 	Warn func(error)
 
 	mu        sync.Mutex
-	known     map[string]map[string]Manifest // by place and ID
+	known     map[string]map[string]Manifest // by store and ID
 	drills    map[string]DrillReport         // by key
-	timelines map[string]readTimelinesOf     // by place
+	timelines map[string]readTimelinesOf     // by store
 }
 
-// StoredSnapshot is a snapshot and where it is.
+// StoredSnapshot is a snapshot and the names of the stores that have it.
 type StoredSnapshot struct {
 	Manifest
 	Places []string // in the order of the repository's
 }
 
-// List returns the snapshots of all places, the oldest first, and what could not be
-// read: errors name their place.
+// List returns the snapshots in all stores, the oldest first, and the read errors, each with the name of its store.
 func (d *Repository) List(ctx context.Context) ([]StoredSnapshot, []error) {
 	var all []StoredSnapshot
 	var errs []error
@@ -58,7 +57,7 @@ func (d *Repository) List(ctx context.Context) ([]StoredSnapshot, []error) {
 	return all, errs
 }
 
-// WithListed adds what ListIn has returned for a further place, and keeps the oldest first.
+// WithListed adds one store's manifests to the list of all snapshots, and keeps the oldest first.
 func WithListed(all []StoredSnapshot, place string, manifests []Manifest) []StoredSnapshot {
 	for _, m := range manifests {
 		at := slices.IndexFunc(all, func(h StoredSnapshot) bool { return h.ID == m.ID })
@@ -73,8 +72,8 @@ func WithListed(all []StoredSnapshot, place string, manifests []Manifest) []Stor
 	return all
 }
 
-// ListIn lists one place, and reads only the manifests that are new there. Like List it returns summaries: manifests without
-// their Tables, and only the outlines of those that are Sealed. Load returns a whole one.
+// ListIn lists the snapshots in one store, and reads only the manifests that are not cached. They lack their Tables, and one that cannot
+// be decrypted has only its outline. Load returns a full manifest.
 func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []error) {
 	ids, errs, err := listIDs(ctx, p.Store, d.Product)
 	if err != nil {
@@ -118,9 +117,8 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 // ErrNoSnapshot says that there is no such snapshot.
 var ErrNoSnapshot = errors.New("no such snapshot")
 
-// Find returns the snapshot of that name, or whose name begins so, or with "" the newest
-// of the current timeline that did not diverge, and the first place that has it. before, unless zero, leaves out
-// those of a later point.
+// Find returns the snapshot with that ID or ID prefix, and the first store that has it. An empty id means the newest logical snapshot of
+// the current timeline that has not diverged. A non-zero before excludes later snapshots.
 func (d *Repository) Find(ctx context.Context, id string, before time.Time) (NamedStore, Manifest, error) {
 	all, errs := d.List(ctx)
 	if id == "" {
@@ -169,17 +167,17 @@ func (d *Repository) none(id string, before time.Time) error {
 	return fmt.Errorf("%w: %s has none yet", ErrNoSnapshot, d.Product)
 }
 
-// Only returns a repository of this one place, which reads nothing from the others.
+// Only returns a repository that reads from store p alone.
 func (d *Repository) Only(p NamedStore) *Repository {
 	return &Repository{Product: d.Product, Places: []NamedStore{p}, Codec: d.Codec}
 }
 
-// Place is the one of that name; there must be one.
+// Place returns the store with that name. It panics if there is none.
 func (d *Repository) Place(name string) NamedStore {
 	return d.Places[slices.IndexFunc(d.Places, func(p NamedStore) bool { return p.Name == name })]
 }
 
-// Drills are the reports of drills in a place, the oldest first.
+// Drills returns the drill reports in a store, the oldest first.
 func (d *Repository) Drills(ctx context.Context, p NamedStore) ([]DrillReport, error) {
 	entries, err := p.Store.List(ctx, DrillPrefix(d.Product))
 	if err != nil {

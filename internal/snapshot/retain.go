@@ -18,13 +18,13 @@ type Retention struct {
 	Daily  time.Duration `json:"dailyNs"`
 }
 
-// DefaultRetention keeps all for a day, hourly ones for a week, daily ones for a month.
+// DefaultRetention keeps all snapshots for a day, hourly ones for a week, and daily ones for a month.
 var DefaultRetention = Retention{All: 24 * time.Hour, Hourly: 7 * 24 * time.Hour, Daily: 30 * 24 * time.Hour}
 
 // UnknownRetention keeps everything. It stands in for a retention that cannot be found out.
 var UnknownRetention = Retention{All: math.MaxInt64, Hourly: math.MaxInt64, Daily: math.MaxInt64}
 
-// window is for how long the binary log is kept, so that every moment can be restored.
+// window returns how long the binary log is kept, so that every moment in that period can be restored.
 func (r Retention) window() time.Duration { return max(r.All, r.Hourly) }
 
 // Longer returns the retention that keeps what either keeps.
@@ -36,16 +36,16 @@ func (r Retention) String() string {
 	return fmt.Sprintf("{all: %s, hourly: %s, daily: %s}", inWords(r.All), inWords(r.Hourly), inWords(r.Daily))
 }
 
-// PartialRetention is a Retention of which a person has named some steps. The others are nil.
+// PartialRetention is a Retention in which only some periods are configured. The others are nil.
 type PartialRetention struct{ All, Hourly, Daily *time.Duration }
 
-// Over returns base with the named steps in place of its own. Three zeros mean DefaultRetention.
+// Over returns base with the configured periods in place of its own. Three zeros mean DefaultRetention.
 func (p PartialRetention) Over(base Retention) Retention {
 	return cmp.Or(Retention{All: *cmp.Or(p.All, &base.All), Hourly: *cmp.Or(p.Hourly, &base.Hourly), Daily: *cmp.Or(p.Daily, &base.Daily)},
 		DefaultRetention)
 }
 
-// Holdings are what retention must know of a store.
+// Holdings describes the backups in a store, as the input of the retention decision.
 type Holdings struct {
 	Manifests []Manifest
 	// Timelines may be nil for a store that has only the first.
@@ -63,10 +63,10 @@ type LogGap struct {
 	Needs    topology.GTIDSet
 }
 
-// Kept is a snapshot that is kept, and why.
+// Kept names a snapshot that retention keeps, and the reason.
 type Kept struct{ ID, Why string }
 
-// Retained is what retention decides. Both lists go from the oldest to the newest.
+// Retained is the result of applying a Retention. Both lists go from the oldest snapshot to the newest.
 type Retained struct {
 	Kept    []Kept
 	Expired []string
@@ -74,10 +74,9 @@ type Retained struct {
 	LogFrom time.Time
 }
 
-// Keep decides which snapshots are kept and which expire. Whatever the policy, these stay: the newest sound snapshot, the last
-// trusted one, the one that was last drilled, those that a moment inside the window needs, and one from the future, where a clock must be
-// wrong. Diverged and damaged snapshots stand for no hour or day, since they are not restored by themselves; they are kept as long as
-// hourly ones for a person to look at.
+// Keep decides which snapshots are kept and which expire. These always stay: the newest usable one, the last trusted one, the
+// last drilled one, those that point-in-time restores need, and any dated in the future by a wrong clock. Diverged and damaged snapshots
+// represent no hour or day, because no restore picks them by itself; they are kept as long as hourly ones, for inspection.
 func Keep(policy Retention, h Holdings, now time.Time) (r Retained) {
 	h.Manifests = slices.SortedFunc(slices.Values(h.Manifests), func(a, b Manifest) int { return a.Point.Compare(b.Point) })
 	if h.Timelines == nil {
@@ -132,13 +131,14 @@ func Keep(policy Retention, h Holdings, now time.Time) (r Retained) {
 	return r
 }
 
-// sound reports whether a snapshot can be restored by itself.
+// sound reports whether a snapshot is neither diverged nor damaged.
 func sound(m Manifest) bool { return m.Diverged.Empty() && m.Damage == "" }
 
-// mayBeDamaged reports whether a snapshot's Damage cannot be found out here.
+// mayBeDamaged reports whether a snapshot may have lost deltas, which cannot be checked without the private key.
 func mayBeDamaged(m Manifest) bool { return m.Encrypted && m.Sealed() && !m.Full && !m.Checked }
 
-// starts returns why restores need a snapshot and the binary log after it, by its ID. from is the first moment of the window.
+// starts returns the snapshots that point-in-time restores start from, as a map from ID to reason. from is the earliest time
+// that must stay restorable.
 func (h Holdings) starts(from time.Time) map[string]string {
 	why := map[string]string{}
 	need := func(reason string) func(Manifest, bool) {
@@ -182,13 +182,13 @@ func (h Holdings) starts(from time.Time) map[string]string {
 	return why
 }
 
-// trusted reports whether a snapshot was taken before any doubt about its server began.
+// trusted reports whether a snapshot was taken before the watchers suspected its server of lacking rows.
 func (h Holdings) trusted(m Manifest) bool {
 	line, err := h.Timelines.Lineage(max(m.Timeline, FirstTimeline))
 	return err == nil && line.Last().Doubt == "" && line.Holds(m)
 }
 
-// newest returns the newest sound logical snapshot that fits.
+// newest returns the newest logical snapshot that fits and is neither diverged nor damaged.
 func (h Holdings) newest(fits func(Manifest) bool) (Manifest, bool) {
 	for _, m := range slices.Backward(h.Manifests) {
 		if m.Logical() && sound(m) && fits(m) {
@@ -198,7 +198,7 @@ func (h Holdings) newest(fits func(Manifest) bool) (Manifest, bool) {
 	return Manifest{}, false
 }
 
-// newestOn is newest among the moments of a timeline's history.
+// newestOn returns the newest usable logical snapshot that fits, on a timeline or on its ancestors before the fork.
 func (h Holdings) newestOn(timeline uint64, fits func(Manifest) bool) (Manifest, bool) {
 	line, err := h.Timelines.Lineage(max(timeline, FirstTimeline))
 	return h.newest(func(m Manifest) bool { return err == nil && fits(m) && line.Holds(m) })
@@ -207,12 +207,12 @@ func (h Holdings) newestOn(timeline uint64, fits func(Manifest) bool) (Manifest,
 func hourOf(m Manifest) string { return periodOf(m, "2006-01-02T15") }
 func dayOf(m Manifest) string  { return periodOf(m, "2006-01-02") }
 
-// periodOf names the period that a snapshot stands for. Each timeline has its own, and physical bases have theirs.
+// periodOf returns the retention bucket (hour or day) of a snapshot. Each timeline has its own buckets, and so do physical bases.
 func periodOf(m Manifest, layout string) string {
 	return fmt.Sprint(TimelinePart(m.Timeline), m.Physical, m.Point.UTC().Format(layout))
 }
 
-// inWords is a duration as an operator writes it.
+// inWords formats a duration for messages, such as "7 days" or "24 h".
 func inWords(d time.Duration) string {
 	day := 24 * time.Hour
 	switch {

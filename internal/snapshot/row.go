@@ -32,8 +32,7 @@ const (
 	WireYear      Wire = 13
 )
 
-// width is the bytes of a value: fixed, or -1 for one length byte before it, or -2
-// for a length-encoded string.
+// width returns the fixed size of a value in bytes, or -1 if a length byte precedes it, or -2 for a length-encoded string.
 func (w Wire) width() int {
 	switch w {
 	case WireTiny:
@@ -64,10 +63,8 @@ func (w Wire) IsString() bool { return w.width() == -2 }
 
 var errRow = errors.New("row does not fit its table's columns")
 
-// SplitRow cuts a canonical row into its values: those of fixed width in little
-// endian, dates and times in the protocol's form without their length, strings
-// without their length; nil is NULL. The values share the row's memory and are
-// written over fields, which is grown as needed.
+// SplitRow splits a canonical row (MySQL's binary protocol) into its values: fixed-width ones in little endian, dates, times and strings
+// without their length, and nil for NULL. The values share the row's memory. The result reuses fields.
 func SplitRow(row []byte, wires []Wire, fields [][]byte) ([][]byte, error) {
 	nulls := (len(wires) + 9) / 8
 	if len(row) < nulls {
@@ -103,7 +100,7 @@ func SplitRow(row []byte, wires []Wire, fields [][]byte) ([][]byte, error) {
 	return fields, nil
 }
 
-// JoinRow appends the canonical row of the values, as SplitRow cuts them, to dst.
+// JoinRow is the inverse of SplitRow: it appends the canonical row of the values to dst.
 func JoinRow(dst []byte, wires []Wire, fields [][]byte) []byte {
 	start := len(dst)
 	dst = append(dst, make([]byte, (len(wires)+9)/8)...)
@@ -124,8 +121,7 @@ func JoinRow(dst []byte, wires []Wire, fields [][]byte) []byte {
 	return dst
 }
 
-// LengthEncoded reads an integer as the protocol has them before strings and in the
-// headers of results ("Protocol::LengthEncodedInteger"); used is 0 when it is cut off.
+// LengthEncoded decodes a length-encoded integer of the MySQL protocol ("Protocol::LengthEncodedInteger"). used is 0 if b is too short.
 func LengthEncoded(b []byte) (n uint64, used int) {
 	if len(b) == 0 {
 		return 0, 0
@@ -166,7 +162,7 @@ func AppendRow(plain, row []byte) []byte {
 	return append(binary.AppendUvarint(plain, uint64(len(row))), row...)
 }
 
-// EachRow gives every row of a chunk's plain content to yield, until that fails.
+// EachRow calls yield with each row of a decoded chunk, and stops at the first error.
 func EachRow(plain []byte, yield func(row []byte) error) error {
 	for at := 0; at < len(plain); {
 		size, used := binary.Uvarint(plain[at:])

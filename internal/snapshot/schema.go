@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Schema is everything of a server but its rows: what a restore creates.
+// Schema holds all of a server except its rows: settings, databases, tables, other objects and accounts.
 type Schema struct {
 	// Settings are the server variables on which the meaning of the rest depends
 	// (character_set_server, collation_server, lower_case_table_names, sql_mode, …).
@@ -67,7 +67,7 @@ type Table struct {
 	Members []Members `json:"members,omitempty"`
 }
 
-// Histogram is how ANALYZE TABLE was asked for the statistics of a column. A restore computes them again.
+// Histogram records the ANALYZE TABLE options of a column's histogram. A restore computes the histogram again.
 type Histogram struct {
 	Column     string `json:"column"`
 	Buckets    int    `json:"buckets"`
@@ -77,7 +77,7 @@ type Histogram struct {
 // ID names the table within its server.
 func (t Table) ID() TableID { return TableID{t.Database, t.Name} }
 
-// Wires are the columns' types in the binary protocol.
+// Wires returns the binary protocol type of each column.
 func (t Table) Wires() []Wire {
 	wires := make([]Wire, len(t.Columns))
 	for i, c := range t.Columns {
@@ -86,7 +86,7 @@ func (t Table) Wires() []Wire {
 	return wires
 }
 
-// Seekable says whether ranges of the key can be read: all its columns are whole numbers.
+// Seekable reports whether the table can be read in key ranges: it has a key, and all key columns are integers.
 func (t Table) Seekable() bool {
 	for _, i := range t.Key {
 		if !t.Columns[i].Wire.Integer() || t.Columns[i].Kind != "" {
@@ -160,8 +160,8 @@ const (
 	EventUnknown  = "unknown"
 )
 
-// Fingerprint stands for texts, byte for byte. It is taken where a definition is read,
-// before anything that writes or makes it could change it.
+// Fingerprint returns a short hash of the exact bytes of texts. It is computed where a definition is read, before storing or restoring
+// could change it.
 func Fingerprint(texts ...string) string {
 	h := sha256.New()
 	for _, text := range texts {

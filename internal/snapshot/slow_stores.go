@@ -17,7 +17,7 @@ const ProbeTimeout = 3 * time.Second
 // ErrSlow is the error of a store that was not waited for. It wraps object.ErrUnavailable.
 var ErrSlow = fmt.Errorf("%w: it takes more than %s to answer, while another store answers", object.ErrUnavailable, ProbeTimeout)
 
-// sideBySide calls ask for all places at once, and returns when all calls have.
+// sideBySide calls ask for all stores in parallel, and waits for all calls.
 func (d *Repository) sideBySide(ask func(at int, p NamedStore)) {
 	var asking sync.WaitGroup
 	for at, p := range d.Places {
@@ -56,8 +56,8 @@ func (d *Repository) SlowStores(ctx context.Context) (slow []string) {
 	return slow
 }
 
-// WithoutSlow returns the repository for one command. The stores that are slow now keep their place in it, and fail every call with
-// ErrSlow; Warn is told of each. The others are waited for however long they take later: a restore may need what only they have.
+// WithoutSlow returns a repository for one command, in which the stores that are slow now fail every call with ErrSlow. It calls Warn
+// for each. The others are waited for however long they take later: a restore may need what only they have.
 func (d *Repository) WithoutSlow(ctx context.Context) *Repository {
 	slow := d.SlowStores(ctx)
 	if len(slow) == 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Source is a server that can be copied.
+// Source is a MySQL server that a snapshot can be taken from.
 type Source interface {
 	// Open fixes a Point with so many sessions to read it. The server's applier stands
 	// still for as long as that takes, and runs again before Open returns, whatever it
@@ -16,7 +16,7 @@ type Source interface {
 	Open(ctx context.Context, workers int) (Point, error)
 }
 
-// Point is a server at one set of transactions, however long it is read.
+// Point is a consistent read view of a server at one GTID set. It does not change, however long it is read.
 type Point interface {
 	// About may say more of Stall and Warnings once the tables are read.
 	About() About
@@ -39,11 +39,11 @@ type Point interface {
 	Close() error
 }
 
-// ErrGaveWay says that a Point was given up, because the server waited for a table that could not be read in time. A Source
-// does that only a few times in a row for one table.
+// ErrGaveWay means that a snapshot was abandoned, because the server was waiting for a table that could not be read in time. A
+// Source does that only a few times in a row for one table.
 var ErrGaveWay = errors.New("the snapshot gave way")
 
-// Staleness says that a replica was behind its source at a Point.
+// Staleness says that a replica was behind its source when a snapshot was taken.
 type Staleness struct {
 	// Why is a clause about the server, such as "its applier is stopped".
 	Why string
@@ -51,7 +51,7 @@ type Staleness struct {
 	Current time.Time
 }
 
-// About says what a Point is.
+// About describes a consistent read view: its GTID set, server, time and warnings.
 type About struct {
 	// GTIDs is exactly what the point holds.
 	GTIDs topology.GTIDSet
@@ -68,5 +68,5 @@ type About struct {
 	Warnings []string
 }
 
-// Range are the rows with After < key <= Upto; nil is no bound.
+// Range is the rows of a table with After < key <= Upto. A nil bound is open.
 type Range struct{ After, Upto RowKey }

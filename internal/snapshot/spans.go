@@ -18,15 +18,14 @@ const (
 	spansAhead = 4
 )
 
-// span is a part of an object with pieces that lie side by side, by their places in
-// the refs that were given.
+// span is a byte range of one object that covers adjacent pieces, so that one request reads them. pieces are indexes of Refs.
 type span struct {
 	key           string
 	offset, bytes int64
 	pieces        []int
 }
 
-// spansOf gathers pieces so that few requests read them. No piece is in two of them.
+// spansOf merges adjacent references into byte ranges, so that few requests read them. Each is in exactly one span.
 func spansOf(refs []Ref) []span {
 	order := make([]int, len(refs))
 	for i := range order {
@@ -52,7 +51,7 @@ func spansOf(refs []Ref) []span {
 	return spans
 }
 
-// cut takes a piece out of what was read, which may end too early.
+// cut returns the bytes of ref from the span's body, which may be truncated. The error is ErrDamaged if their checksum differs.
 func (s span) cut(body []byte, ref Ref) ([]byte, error) {
 	from := min(ref.Offset-s.offset, int64(len(body)))
 	sealed := body[from:min(from+ref.Bytes, int64(len(body)))]
@@ -62,9 +61,8 @@ func (s span) cut(body []byte, ref Ref) ([]byte, error) {
 	return sealed, nil
 }
 
-// readPieces gives every piece as stored to use, by its place in refs, with ErrDamaged
-// or object.ErrNotFound if it is not what was written or not there. use is called by
-// several goroutines at once. Any other error of the store ends it.
+// readPieces reads refs, and calls use concurrently with the index and stored bytes of each. It passes ErrDamaged or object.ErrNotFound
+// for a damaged or missing piece. Any other error of the store ends it.
 func readPieces(ctx context.Context, store object.Store, refs []Ref, use func(i int, sealed []byte, err error) error) error {
 	group, working := errgroup.WithContext(ctx)
 	group.SetLimit(spansAhead)

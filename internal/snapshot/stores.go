@@ -15,12 +15,11 @@ import (
 // copyAhead is how many objects are copied at once. Each takes about 24 MiB of memory.
 const copyAhead = 2
 
-// ProbeKey is the object with which the dump service tries whether a store answers and takes writes. It holds nothing back from a sweep.
+// ProbeKey returns the key of the object that tests whether a store answers and accepts writes. It does not block a sweep.
 func ProbeKey(product string) string { return Prefix(product) + "leases/probes/store.json" }
 
-// Fill brings to a place what it lacks of the snapshots that others have, the newest first,
-// and tells of each that it brought. What would expire there at once is not brought.
-// One that is damaged does not keep the others back, a store that is away or full does.
+// Fill copies into store p the snapshots that only other stores have, the newest first, and calls tell for each. It skips those that
+// would expire at once. It goes on after a damaged snapshot, but stops at an unavailable or full store.
 func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	tell func(id, from string, took time.Duration)) (failed error) {
 	if len(d.Places) == 1 {
@@ -59,7 +58,7 @@ func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	return failed
 }
 
-// unreadOf returns a test for the error of a listing which says that this snapshot is there and cannot be read.
+// unreadOf returns a predicate for the listing error which says that this snapshot exists but cannot be read.
 func unreadOf(id string) func(error) bool {
 	return func(err error) bool {
 		unread, ok := errors.AsType[*unreadError](err)
@@ -67,7 +66,7 @@ func unreadOf(id string) func(error) bool {
 	}
 }
 
-// bring copies a snapshot to a place, from the first other one in which it is not damaged.
+// bring copies a snapshot into a store, from the first other store in which it is not damaged.
 func (d *Repository) bring(ctx context.Context, s StoredSnapshot, to NamedStore) (from string, failed error) {
 	for _, from := range s.Places {
 		err := Replicate(ctx, d.Place(from).Store, to.Store, d.Codec, d.Product, s.ID)
@@ -85,10 +84,9 @@ func (d *Repository) bring(ctx context.Context, s StoredSnapshot, to NamedStore)
 	return "", failed
 }
 
-// Replicate brings a snapshot from one store to another, the manifest last. Objects that
-// are there already are left as they are. All stores of a product hold the same bytes,
-// encrypted for the same recipients. The error wraps ErrDamaged, and names the object,
-// when what is to be copied is not what was written: damage does not spread.
+// Replicate copies a snapshot from one store to another, the manifest last, and skips objects that are there already. All stores of a
+// product hold the same bytes, encrypted for the same recipients. Damage is never copied: the error then wraps ErrDamaged and names the
+// object.
 func Replicate(ctx context.Context, from, to object.Store, codec *Codec, product, id string) error {
 	if err := replicate(ctx, from, to, codec, product, id); err != nil {
 		return fmt.Errorf("copy snapshot %s to another store: %w", id, err)
@@ -96,6 +94,7 @@ func Replicate(ctx context.Context, from, to object.Store, codec *Codec, product
 	return nil
 }
 
+// replicate does the work of CopySnapshot, with a lease in both stores.
 func replicate(ctx context.Context, from, to object.Store, codec *Codec, product, id string) error {
 	key := ManifestKey(product, id)
 	switch _, err := to.GetRange(ctx, key, 0, 1); {
@@ -156,7 +155,7 @@ func copySealed(ctx context.Context, from, to object.Store, manifest []byte, pro
 	return copyMissing(ctx, from, to, product, spans, nil)
 }
 
-// asDamage says of something that a snapshot refers to and is not there that this is damage.
+// asDamage wraps ErrDamaged around a "not found" error, for an object that a snapshot refers to.
 func asDamage(err error) error {
 	if errors.Is(err, object.ErrNotFound) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -173,7 +172,7 @@ func copyObjects(ctx context.Context, from, to object.Store, product string, ref
 	return copyMissing(ctx, from, to, product, spans, refs)
 }
 
-// copyMissing copies the objects whose keys are in spans, and compares the pieces that their spans name.
+// copyMissing copies the objects in spans that the destination lacks, and verifies the checksums of their pieces.
 func copyMissing(ctx context.Context, from, to object.Store, product string, spans map[string][]span, refs []Ref) error {
 	ours, err := sizesIn(ctx, from, product)
 	if err != nil {
@@ -205,7 +204,7 @@ func copyMissing(ctx context.Context, from, to object.Store, product string, spa
 	return group.Wait()
 }
 
-// sizesIn are the sizes of all data of the product in the store.
+// sizesIn returns the size of each snapshot data object of a product, by key.
 func sizesIn(ctx context.Context, store object.Store, product string) (map[string]int64, error) {
 	entries, err := store.List(ctx, Prefix(product)+"data/")
 	if err != nil {
@@ -218,8 +217,7 @@ func sizesIn(ctx context.Context, store object.Store, product string) (map[strin
 	return sizes, nil
 }
 
-// copyObject copies an object whole and compares the pieces in it on the way; between
-// them may be others, which nothing that is copied refers to.
+// copyObject copies a whole object, and verifies the pieces in spans as it goes. No copied snapshot refers to the bytes between them.
 func copyObject(ctx context.Context, from, to object.Store, key string, size int64, spans []span, refs []Ref, cond object.Condition) error {
 	upload, err := to.Upload(ctx, key)
 	if err != nil {
@@ -239,6 +237,7 @@ func copyObject(ctx context.Context, from, to object.Store, key string, size int
 	return nil
 }
 
+// copySpans streams an object into upload, and verifies the pieces in spans.
 func copySpans(ctx context.Context, from object.Store, upload object.Upload, key string, size int64, spans []span, refs []Ref) error {
 	at := int64(0)
 	between := func(upto int64) error {

@@ -13,13 +13,13 @@ import (
 // twice counts twice. It detects damage and mistakes, not an adversary who can choose rows.
 type Sum [4]uint64
 
-// Add counts a row in.
+// Add adds a row to the hash.
 func (s *Sum) Add(row []byte) { s.Join(sumOf(row)) }
 
-// Remove counts a row out.
+// Remove removes a row from the hash.
 func (s *Sum) Remove(row []byte) { s.Part(sumOf(row)) }
 
-// Part counts all rows of another sum out.
+// Part removes all rows of another hash from s.
 func (s *Sum) Part(other Sum) {
 	borrow := uint64(0)
 	for i := range s {
@@ -27,7 +27,7 @@ func (s *Sum) Part(other Sum) {
 	}
 }
 
-// Join counts all rows of another sum in.
+// Join adds all rows of another hash to s.
 func (s *Sum) Join(other Sum) {
 	carry := uint64(0)
 	for i := range s {
@@ -44,7 +44,7 @@ func sumOf(row []byte) Sum {
 	return s
 }
 
-// String is 64 hexadecimal digits.
+// String returns the hash as 64 hexadecimal digits.
 func (s Sum) String() string {
 	var raw [sha256.Size]byte
 	for i, word := range s {

@@ -36,8 +36,7 @@ type SweepRequest struct {
 	Marks *Marks
 }
 
-// DefaultGrace is how long a snapshot that is being taken may write nothing before it
-// is taken for dead.
+// DefaultGrace is how long an unfinished snapshot may write nothing before a sweep treats its data as garbage.
 const DefaultGrace = 24 * time.Hour
 
 // SweepReport says what a sweep did, or, in a dry run, what it would do.
@@ -62,12 +61,10 @@ type SweepReport struct {
 // removeAhead is how many objects are removed at once.
 const removeAhead = 8
 
-// Sweep removes the snapshots that have expired, and what nothing refers to any more. It
-// begins with the manifests, so that no snapshot is ever listed of which something is
-// gone, and removes nothing at all when it could not see everything: when a listing
-// fails, or a manifest or a catalog that is listed cannot be read, whatever the store says of it
-// (Held). What a lease holds stays. ErrBusy when another sweep is at work.
-// In a store that takes no lease, as a full one, it removes one object at a time (see makeRoom).
+// Sweep removes expired snapshots and unreferenced data from a store, except what a lease protects. It removes manifests first, so that
+// no listed snapshot lacks data. It removes nothing if a listing fails or a listed manifest or catalog cannot be read, for any reason
+// (see SweepReport.Held). It returns ErrBusy if another sweep is running. In a store that accepts no lease, such as a full one, it
+// removes one object at a time (see makeRoom).
 func Sweep(ctx context.Context, r SweepRequest) (SweepReport, error) {
 	r.Retention = cmp.Or(r.Retention, DefaultRetention)
 	r.Grace = cmp.Or(r.Grace, DefaultGrace)
@@ -83,6 +80,7 @@ func Sweep(ctx context.Context, r SweepRequest) (SweepReport, error) {
 	return s.report, err
 }
 
+// sweeping holds the state of one call of Sweep.
 type sweeping struct {
 	SweepRequest
 	key    string   // of the lease
@@ -91,6 +89,7 @@ type sweeping struct {
 	report SweepReport
 }
 
+// run lists the store, decides what is kept, and removes everything else.
 func (s *sweeping) run(ctx context.Context) error {
 	entries, now, err := s.look(ctx)
 	if err != nil {
@@ -140,8 +139,8 @@ func (s *sweeping) run(ctx context.Context) error {
 	return s.sweep(ctx, view)
 }
 
-// mark marks what a snapshot refers to. If only its outline can be read, a full snapshot marks everything that it wrote, and
-// an incremental one all data that was there before it, by name or by the store's clock.
+// mark marks the objects that a kept snapshot refers to. If it cannot be decrypted, a full snapshot marks all that it wrote,
+// and an incremental one also all earlier data, by name or by the store's clock.
 func (s *sweeping) mark(ctx context.Context, m Manifest, view sweepView) error {
 	if !m.Sealed() {
 		return s.Marks.add(ctx, s.Store, s.Codec, m, view.marked)
@@ -162,7 +161,7 @@ func (s *sweeping) mark(ctx context.Context, m Manifest, view sweepView) error {
 	return nil
 }
 
-// holdings gathers what retention must know besides the manifests.
+// holdings reads the timelines, and combines them with the manifests into the input of the retention decision.
 func (s *sweeping) holdings(ctx context.Context, entries []object.Entry, manifests []Manifest) (h Holdings, err error) {
 	below := func(prefix string) []object.Entry {
 		return slices.DeleteFunc(slices.Clone(entries), func(e object.Entry) bool { return !strings.HasPrefix(e.Key, prefix) })
@@ -176,7 +175,7 @@ func (s *sweeping) holdings(ctx context.Context, entries []object.Entry, manifes
 	return h, err
 }
 
-// decide fills in what is kept and what expires. It returns the keys of what expires, and Retained.LogFrom.
+// decide fills in the report's kept and expired snapshots. It returns the expired manifests' keys, and Retained.LogFrom.
 func (s *sweeping) decide(h Holdings, read map[string]bool) (expired []string, logFrom time.Time) {
 	retained := Keep(s.Retention, h, time.Now())
 	s.report.Kept = retained.Kept
@@ -191,14 +190,14 @@ func (s *sweeping) decide(h Holdings, read map[string]bool) (expired []string, l
 	return expired, retained.LogFrom
 }
 
-// hold notes the first reason for which no data is removed.
+// hold stops the sweep from removing data if the condition is true. The report keeps the first reason.
 func (s *sweeping) hold(holds bool, why string) {
 	if holds && s.report.Held == "" {
 		s.report.Held = why
 	}
 }
 
-// look lists everything, and the store's time.
+// look lists all objects of the product, and returns the store's current time.
 func (s *sweeping) look(ctx context.Context) (entries []object.Entry, now time.Time, err error) {
 	if entries, err = s.Store.List(ctx, Prefix(s.Product)); err != nil {
 		return nil, time.Time{}, err
@@ -207,7 +206,7 @@ func (s *sweeping) look(ctx context.Context) (entries []object.Entry, now time.T
 	return entries, now, err
 }
 
-// timeOf returns the store's time, which the sweep's lease tells. Without one, this machine's must do.
+// timeOf returns the store's current time, from the sweep's lease. Without a lease it uses this machine's clock.
 func (s *sweeping) timeOf(entries []object.Entry) (time.Time, error) {
 	if s.lease == nil {
 		return time.Now(), nil
@@ -215,7 +214,7 @@ func (s *sweeping) timeOf(entries []object.Entry) (time.Time, error) {
 	return timeAt(entries, s.key)
 }
 
-// others returns the leases that others hold now.
+// others returns the valid leases of other processes, by kind.
 func (s *sweeping) others(ctx context.Context) (map[string][]string, error) {
 	entries, err := s.Store.List(ctx, Prefix(s.Product)+"leases/")
 	if err != nil {
@@ -225,13 +224,13 @@ func (s *sweeping) others(ctx context.Context) (map[string][]string, error) {
 	return leasesIn(entries, s.Product, s.key, now), err
 }
 
-// tryLease takes the sweep's lease if the store takes it.
+// tryLease tries to write the sweep's lease, and ignores a failure.
 func (s *sweeping) tryLease(ctx context.Context) {
 	s.lease, _ = takeLease(ctx, s.Store, s.key, "sweep") // a store that is away fails the next call too
 }
 
-// makeRoom removes objects until the store takes the sweep's lease, and returns those that are left. Without the lease no writer
-// waits for the sweep, so before each removal it makes sure that none has come.
+// makeRoom deletes objects until a full store accepts the sweep's lease, and returns the remaining ones. Without the lease no writer
+// waits for the sweep, so it checks for writers before each deletion.
 func (s *sweeping) makeRoom(ctx context.Context, entries []object.Entry) ([]object.Entry, error) {
 	for ; s.lease == nil && len(entries) > 0; entries = entries[1:] {
 		if n := s.report.Removed; n > 0 && n&(n-1) == 0 { // after 1, 2, 4, … objects: a refusal may take seconds
@@ -300,8 +299,7 @@ func (s *sweeping) sweep(ctx context.Context, view sweepView) error {
 	return nil
 }
 
-// unlisted makes sure that data without a manifest in the listing really has none. The error names a manifest that
-// exists, or may exist.
+// unlisted verifies that data without a listed manifest really has none. The error names a manifest that exists, or may exist.
 func (s *sweeping) unlisted(ctx context.Context, garbage []object.Entry, view sweepView) error {
 	asked := map[string]bool{}
 	for _, e := range view.entries {
@@ -359,7 +357,7 @@ func (s *sweeping) remove(ctx context.Context, entries []object.Entry) (err erro
 	return err
 }
 
-// discard ends the uploads of processes that were killed.
+// discard aborts the unfinished uploads that killed processes left behind.
 func (s *sweeping) discard(ctx context.Context, now time.Time) error {
 	unfinished, err := s.Store.Unfinished(ctx, Prefix(s.Product))
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Sweep removes from a place what has expired, and what nothing refers to any more. It fills in the request's Store, Codec, Product and
-// Drilled. Unless the retention is Explicit, the store also keeps what its own copy of the policy keeps.
+// Sweep removes expired snapshots and unreferenced data from store p. It fills in the request's Store, Codec, Product and Drilled.
+// Unless the retention is Explicit, it also keeps what the store's own copy of the policy keeps.
 func (d *Repository) Sweep(ctx context.Context, p NamedStore, r SweepRequest) (report SweepReport, err error) {
 	var warnings []string
 	if !r.Explicit {
@@ -32,7 +32,7 @@ func (d *Repository) Sweep(ctx context.Context, p NamedStore, r SweepRequest) (r
 	return report, err
 }
 
-// drilled says when a drill that passed last restored a snapshot, by its ID.
+// drilled returns the time of the last passed drill of each snapshot, by ID.
 func (d *Repository) drilled(ctx context.Context, p NamedStore) (map[string]time.Time, error) {
 	drills, err := d.Drills(ctx, p)
 	passed := map[string]time.Time{}
@@ -44,11 +44,11 @@ func (d *Repository) drilled(ctx context.Context, p NamedStore) (map[string]time
 	return passed, err
 }
 
-// sweepDelay is how long after its expiry a dump service has removed a snapshot, as a rule.
+// sweepDelay is the usual longest time between the expiry of a snapshot and its removal.
 const sweepDelay = 3 * time.Hour
 
-// Outlived reports whether a place has snapshots that DefaultRetention would have removed before the newest was taken. That is the only
-// trace of a longer retention in a store without a policy. A snapshot that cannot be read may be such a one.
+// Outlived reports whether a store has snapshots that DefaultRetention would have removed before the newest was taken. In a store
+// without a policy, that is the only sign of a longer retention. An unreadable snapshot counts as such a sign.
 func (d *Repository) Outlived(ctx context.Context, p NamedStore) (bool, error) {
 	ids, _, err := listIDs(ctx, p.Store, d.Product)
 	if err != nil || len(ids) == 0 {

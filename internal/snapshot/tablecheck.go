@@ -30,7 +30,7 @@ type TableCheck struct {
 // keysPerPass bounds the memory of a TableCheck to about 300 MB.
 const keysPerPass = 7 << 20
 
-// keyHash stands for the key of a row.
+// keyHash is a 128-bit hash of a row's key.
 type keyHash [2]uint64
 
 // PieceReader passes the plain content of each piece to use, in order.
@@ -182,7 +182,7 @@ func (c Chunk) eachRow(plain []byte, yield func(row []byte, sum Sum) error) erro
 	return err
 }
 
-// appendKey appends what tells a row from all others of its table.
+// appendKey appends an unambiguous encoding of a row's key columns to key.
 func appendKey(key []byte, fields [][]byte, places []int) ([]byte, error) {
 	for _, place := range places {
 		if fields[place] == nil {

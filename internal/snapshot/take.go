@@ -44,7 +44,7 @@ type TakeRequest struct {
 	Progress func(Progress)
 }
 
-// judge returns what the request says of a point.
+// judge calls the request's Diverged and Role functions, if they are set.
 func (r TakeRequest) judge(point About) (diverged topology.GTIDSet, role Role) {
 	if r.Diverged != nil {
 		diverged = r.Diverged(point)
@@ -55,7 +55,7 @@ func (r TakeRequest) judge(point About) (diverged topology.GTIDSet, role Role) {
 	return diverged, role
 }
 
-// Progress is how far a snapshot is.
+// Progress is the progress of a running snapshot.
 type Progress struct {
 	ID string
 	// Tables are all of them, Done those that are read to the end.
@@ -67,10 +67,8 @@ type Progress struct {
 	Elapsed  time.Duration
 }
 
-// Take takes a snapshot. Memory is bounded whatever the size of the database: by some
-// megabytes for each worker, and by the largest rows. When the context ends, what was
-// stored until then belongs to no snapshot, and the sweep removes it; the error is the
-// context's cause.
+// Take takes a logical snapshot. Its memory is bounded by some megabytes for each worker and by the largest rows, whatever the size of
+// the database. If ctx ends, it returns the context's cause, and a sweep later removes what was stored.
 func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 	if r.Workers <= 0 {
 		r.Workers = 4
@@ -85,10 +83,10 @@ func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 	}
 }
 
-// mostRetakes bounds how often a snapshot that gave way is begun again at once.
+// mostRetakes limits how often a snapshot is restarted at once after ErrGaveWay.
 const mostRetakes = 6
 
-// takeOnce tries once. The warnings are about the tries before.
+// takeOnce makes one attempt at a snapshot. warnings describe the earlier attempts.
 func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, error) {
 	m := Manifest{Format: Format, Product: r.Product, Epoch: r.Epoch, Server: r.Server, Started: time.Now().UTC(), Full: true}
 	m.ID, m.Timeline = NewID(m.Started, r.Epoch), max(r.Timeline, FirstTimeline)
@@ -169,7 +167,7 @@ func (m *Manifest) backdate(stale Staleness, before *base) {
 		m.Server, stale.Why))
 }
 
-// noteEvents says of events that sleep at a replica what they are at the master.
+// noteEvents records, for each scheduled event that replication disabled on this replica, its status at the master.
 func noteEvents(objects []Object, disabled []string) {
 	for i, o := range objects {
 		switch {
@@ -184,7 +182,7 @@ func noteEvents(objects []Object, disabled []string) {
 	}
 }
 
-// caused is the context's cause where it ended, err otherwise.
+// caused returns the context's cause if ctx has ended, and otherwise err.
 func caused(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -192,7 +190,7 @@ func caused(ctx context.Context, err error) error {
 	return err
 }
 
-// finish writes what refers to the rows: the manifest last of all, and only if the rest passes its check.
+// finish stores the schema and the catalog, reads the snapshot back, and writes the manifest only if that check passes.
 func finish(ctx context.Context, r TakeRequest, before *base, m *Manifest, schema Schema, catalog Catalog) error {
 	schemaPlain, err := json.Marshal(schema)
 	if err != nil {
@@ -229,7 +227,7 @@ func finish(ctx context.Context, r TakeRequest, before *base, m *Manifest, schem
 	return PutManifest(ctx, r.Store, r.Codec, *m)
 }
 
-// sum fills in what the manifest says of the tables.
+// sum computes the manifest's table summaries and totals from the catalog.
 func (m *Manifest) sum(catalog Catalog, plans []tablePlan) {
 	m.Tables = make([]TableSummary, len(catalog.Tables))
 	for i, t := range catalog.Tables {

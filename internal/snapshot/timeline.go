@@ -42,7 +42,7 @@ type Timeline struct {
 	Cuts []Cut `json:"-"`
 }
 
-// Timelines are those of a product in the order of their beginning. There is at least one.
+// Timelines lists a product's backup timelines, the oldest first. There is at least one.
 type Timelines []Timeline
 
 // Current returns the timeline that began last.
@@ -81,7 +81,7 @@ func (ts Timelines) Lineage(number uint64) (Lineage, error) {
 	return line, nil
 }
 
-// Merge returns the timelines and cuts of either.
+// Merge returns the union of two lists of timelines, and of their cuts.
 func (ts Timelines) Merge(others Timelines) Timelines {
 	all := slices.Clone(ts)
 	for _, t := range others {
@@ -95,7 +95,7 @@ func (ts Timelines) Merge(others Timelines) Timelines {
 	return all
 }
 
-// Lineage is a timeline after its ancestors, the oldest first: all that a restore on it may use.
+// Lineage is the chain of timelines from the oldest ancestor to one timeline. A restore on that timeline may use all of them.
 type Lineage []Timeline
 
 // Last returns the timeline that the lineage leads to.
@@ -112,13 +112,13 @@ func (l Lineage) Inherited(at int, set topology.GTIDSet) topology.GTIDSet {
 	return set
 }
 
-// Holds reports whether a snapshot is a moment of this history: it is on the timeline, or on an ancestor before the fork.
+// Holds reports whether a snapshot belongs to this history: it is on the last timeline, or on an ancestor before the fork.
 func (l Lineage) Holds(m Manifest) bool {
 	at := Timelines(l).index(m.Timeline)
 	return at >= 0 && l.Inherited(at, m.GTIDs).Equal(m.GTIDs)
 }
 
-// TimelinePart is the part of a key that names a timeline. The first has none.
+// TimelinePart returns the part of an object key that names a timeline, such as "t000002-". It is "" for the first.
 func TimelinePart(number uint64) string {
 	if number <= FirstTimeline {
 		return ""
@@ -126,7 +126,7 @@ func TimelinePart(number uint64) string {
 	return fmt.Sprintf("t%06d-", number)
 }
 
-// CutTimelinePart splits a name that may begin with a TimelinePart.
+// CutTimelinePart splits a name into its timeline number and the remainder. Without a prefix it is on the first timeline.
 func CutTimelinePart(name string) (number uint64, rest string) {
 	if _, err := fmt.Sscanf(name, "t%d-", &number); err == nil && number > FirstTimeline {
 		if rest, ok := strings.CutPrefix(name, TimelinePart(number)); ok {
@@ -163,6 +163,7 @@ func PutTimelines(ctx context.Context, store object.Store, product string, ts Ti
 	return nil
 }
 
+// putRecord writes a timeline or a cut as JSON, unless the store has it already.
 func putRecord[T Timeline | Cut](ctx context.Context, store object.Store, there []object.Entry, key string, record T) error {
 	if slices.ContainsFunc(there, func(e object.Entry) bool { return e.Key == key }) {
 		return nil
@@ -177,7 +178,7 @@ func putRecord[T Timeline | Cut](ctx context.Context, store object.Store, there 
 	return err
 }
 
-// readTimelines reads the objects of a listing of cutPrefix.
+// readTimelines reads the timelines and cuts that entries, a listing of cutPrefix, names.
 func readTimelines(ctx context.Context, store object.Store, product string, entries []object.Entry) (Timelines, error) {
 	ts, cuts := Timelines{{Number: FirstTimeline}}, map[uint64][]Cut{}
 	for _, e := range entries {
@@ -228,13 +229,13 @@ func (d *Repository) TimelinesIn(ctx context.Context, p NamedStore) (Timelines, 
 	return all, nil
 }
 
-// readTimelinesOf is what was read from so many objects of a store.
+// readTimelinesOf holds the timelines of one store, and the number of objects that they were read from.
 type readTimelinesOf struct {
 	all     Timelines
 	objects int
 }
 
-// Timelines returns those of all stores that can be read. It fails if none can.
+// Timelines returns the merged timelines of all readable stores. It fails if no store is readable.
 func (d *Repository) Timelines(ctx context.Context) (Timelines, error) {
 	var all Timelines
 	found, errs := make([]Timelines, len(d.Places)), make([]error, len(d.Places))

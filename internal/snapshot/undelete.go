@@ -12,18 +12,17 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Undeleted says what came back in a store.
+// Undeleted lists what Undelete recovered in a store.
 type Undeleted struct {
 	Snapshots []string // their names, the oldest first
 	Objects   int      // of all kinds
 }
 
-// ErrNotKept says that a store keeps nothing that is deleted.
+// ErrNotKept means that a store keeps no versions of deleted objects.
 var ErrNotKept = errors.New("this store keeps no versions of what is deleted")
 
-// Undelete brings back everything of the product that was deleted or overwritten and that the place still
-// has as it was written: what lasts is written once. Manifests come last, so that what is listed is whole. What
-// had expired goes again with the next sweep.
+// Undelete recovers the product's deleted or overwritten immutable objects from a versioned store. Manifests come last, so that every
+// listed snapshot is complete. The next sweep removes again what had expired.
 func (d *Repository) Undelete(ctx context.Context, p NamedStore) (Undeleted, error) {
 	keeper, ok := p.Store.(object.Keeper)
 	if !ok {
@@ -60,8 +59,8 @@ func (d *Repository) Undelete(ctx context.Context, p NamedStore) (Undeleted, err
 	return back, nil
 }
 
-// Hidden names the stores in which newer snapshots than the listed ones were deleted, or were overwritten and cannot be
-// read. No sweep does that. The error says so. It is nil when there are none, or when a store does not tell.
+// Hidden returns an error that names the stores in which the newest snapshots were deleted, or snapshots were overwritten with
+// unreadable data. No sweep does that. It returns nil if there are none, or if the stores do not list versions.
 func (d *Repository) Hidden(ctx context.Context) error {
 	var found []error
 	for _, p := range d.Places {
@@ -103,7 +102,7 @@ func (d *Repository) Hidden(ctx context.Context) error {
 	return errors.Join(found...)
 }
 
-// snapshotOf is the snapshot whose manifest has this key.
+// snapshotOf returns the snapshot ID in the key of a manifest.
 func snapshotOf(product, key string) (id string, ok bool) {
 	name, ok := strings.CutPrefix(key, Prefix(product)+"snapshots/")
 	if !ok {

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// VerifyReport says what was found of a snapshot in a store.
+// VerifyReport is the result of verifying a snapshot in one store.
 type VerifyReport struct {
 	ID string
 	// Deep says that every row was counted.
@@ -25,7 +25,7 @@ type VerifyReport struct {
 	Damages []Damage
 }
 
-// Damage is something that is not what was written.
+// Damage describes one damaged or missing part of a snapshot.
 type Damage struct {
 	// Table is what it belongs to, zero for what is of no table.
 	Table TableID
@@ -45,10 +45,9 @@ func (d Damage) String() string {
 	return strings.Join(append(where, d.What), ": ")
 }
 
-// Verify reads everything that a snapshot refers to and compares its SHA-256; deep, it
-// opens it too, and compares the rows of every piece and of every table, after its
-// deltas, in number and content hash. The error is ErrDamaged when there are damages, which
-// the report holds; any other says why not all could be looked at.
+// Verify reads all data of a snapshot and checks its SHA-256. If deep is set, it also decodes the data, and checks the row count and
+// content hash of every piece and of every table after its deltas. The error is ErrDamaged if the report lists damage; any other error
+// means that the check is incomplete.
 func Verify(ctx context.Context, store object.Store, codec *Codec, m Manifest, deep bool) (VerifyReport, error) {
 	v := verifying{codec: codec, report: VerifyReport{ID: m.ID, Deep: deep}}
 	schema, err := LoadSchema(ctx, store, codec, m)
@@ -71,6 +70,7 @@ func Verify(ctx context.Context, store object.Store, codec *Codec, m Manifest, d
 	return v.report, err
 }
 
+// verifying holds the state of one call of Verify.
 type verifying struct {
 	codec *Codec
 
@@ -78,7 +78,7 @@ type verifying struct {
 	report VerifyReport
 }
 
-// found notes damage to the schema or the catalog, and returns what else went wrong.
+// found records the result of reading the schema or the catalog. It returns err unless that is damage.
 func (v *verifying) found(ref Ref, name string, err error) error {
 	if err == nil {
 		v.report.Pieces++
@@ -103,7 +103,7 @@ func (v *verifying) damage(d Damage) {
 	v.report.Damages = append(v.report.Damages, d)
 }
 
-// part is one piece of a table's rows.
+// part is a chunk to verify, and the table that it belongs to.
 type part struct {
 	table *verifiedTable
 	chunk Chunk
@@ -117,7 +117,7 @@ type verifiedTable struct {
 	spoiled atomic.Bool
 }
 
-// shallow counts no rows. In a deep verification, which is then that of a physical base, it opens the pieces.
+// shallow verifies the checksum of every piece, and counts no rows. In a deep verification of a physical base it also decodes them.
 func (v *verifying) shallow(ctx context.Context, store object.Store, catalog Catalog) error {
 	var parts []part
 	for _, t := range catalog.Tables {
@@ -128,7 +128,7 @@ func (v *verifying) shallow(ctx context.Context, store object.Store, catalog Cat
 	return v.read(ctx, store, parts, func(p part, plain []byte) error { return p.chunk.CheckFileBytes(plain) })
 }
 
-// deep reads the deltas first, since they say which rows of the chunks count.
+// deep verifies the row count and hash of every table. It reads the deltas first, since they say which rows of the chunks count.
 func (v *verifying) deep(ctx context.Context, store object.Store, m Manifest, schema Schema, catalog Catalog) error {
 	tables := make(map[TableID]Table, len(schema.Tables))
 	for _, t := range schema.Tables {
@@ -171,7 +171,7 @@ func (v *verifying) deep(ctx context.Context, store object.Store, m Manifest, sc
 	return nil
 }
 
-// foundIn notes damage to a table as a whole, and returns what else went wrong.
+// foundIn records err as damage to a whole table. It returns err unless that is damage.
 func (v *verifying) foundIn(t *verifiedTable, err error) error {
 	if !IsDamage(err) {
 		return err
@@ -201,8 +201,7 @@ func deref(c *Chunk) Chunk {
 	return *c
 }
 
-// read gives the plain content of each part that is whole to use; when the
-// verification is not deep, nothing.
+// read reads the chunks and records damaged ones. In a deep verification it calls use with the content of each intact one.
 func (v *verifying) read(ctx context.Context, store object.Store, parts []part, use func(p part, plain []byte) error) error {
 	refs := make([]Ref, len(parts))
 	for i, p := range parts {
@@ -232,7 +231,7 @@ func (v *verifying) read(ctx context.Context, store object.Store, parts []part, 
 	})
 }
 
-// gapIn says in words where the ranges of a table's chunks leave a gap or overlap.
+// gapIn describes where the key ranges of a table's chunks leave a gap or overlap, or returns "".
 func gapIn(t Table, chunks []Chunk) string {
 	if !t.Seekable() || len(chunks) == 0 {
 		return ""

@@ -12,7 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// happened puts trouble at the master first, then the latest news and the latest failover, then trouble at other servers.
+// happened answers "What happened": trouble at the master first, then the latest event and the latest failover, then trouble at other
+// servers.
 func (s Situation) happened(past, recent story) []Happening {
 	out := []Happening{}
 	open, serious := s.promoting(), s.Verdict.Row().Severity == topology.Critical
@@ -40,7 +41,7 @@ func (s Situation) happened(past, recent story) []Happening {
 	return out
 }
 
-// told returns the entries that Happened tells of: the latest news, and the latest failover.
+// told returns the history entries that Summary.Happened reports: the latest event, and the latest failover.
 func (s Situation) told(past, recent story) (out story) {
 	news := slices.DeleteFunc(slices.Clone(recent), func(e *journal.Entry) bool {
 		// A failover that was not done is old news once one is due, under way or done.
@@ -56,7 +57,7 @@ func (s Situation) told(past, recent story) (out story) {
 	return out
 }
 
-// missesFailedMaster says that the verdict only repeats a failover's news: the old master does not answer.
+// missesFailedMaster reports whether the verdict only says that the old master of a recent failover does not answer.
 func (s Situation) missesFailedMaster(v topology.Verdict, past, recent story) bool {
 	return v.Rule == topology.RuleServerMissing && slices.ContainsFunc(recent, func(e *journal.Entry) bool {
 		return e.FailedOver() && e.From == v.Server && past.returnOf(e) == nil

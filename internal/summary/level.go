@@ -1,6 +1,6 @@
 package summary
 
-// Level says how much a product needs a person. The values are a wire format: append, never rename.
+// Level says how much a product needs an operator. The values are a wire format: append, never rename.
 type Level string
 
 // The levels.
@@ -17,7 +17,7 @@ var Levels = []Level{NeedsYou, InProgress, AtRisk, Unknown, Healthy}
 
 var levelWords = map[Level]string{NeedsYou: "Needs you", InProgress: "In progress", AtRisk: "At risk", Healthy: "Healthy"}
 
-// Word is the level as people read it.
+// Word returns the level as people read it.
 func (l Level) Word() string {
 	if word, known := levelWords[l]; known {
 		return word

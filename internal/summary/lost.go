@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// lost answers for what Happened tells: for the present if the master is lost, else for the worst of the entries told. Of equal ones it
-// takes a failover's. A loss in another entry of the last day follows in a sentence of its own.
+// lost answers whether writes were lost: for the present if the master is lost, else for the worst reported entry, preferring a failover.
+// A loss in another entry of the last day is added as a sentence.
 func (s Situation) lost(past, recent story) topology.Claim {
 	claim, about := s.lostInNews(past, s.told(past, recent))
 	for _, e := range recent {
@@ -24,7 +24,7 @@ func (s Situation) lost(past, recent story) topology.Claim {
 	return claim
 }
 
-// lostInNews returns the answer with the entry that it is about, which is nil if it is about none.
+// lostInNews says whether the reported entries lost writes, and returns the entry that the answer is about, or nil.
 func (s Situation) lostInNews(past, told story) (worst topology.Claim, about *journal.Entry) {
 	if now, found := s.lostNow(); found {
 		return now, nil
@@ -52,12 +52,12 @@ func gravity(c topology.Claim) int {
 	return slices.Index([]topology.Answer{topology.No, topology.Unknown, topology.Yes}, c.Answer)
 }
 
-// only returns the failovers, or all other entries.
+// only returns only the failovers, or, if failovers is false, only the other entries.
 func (past story) only(failovers bool) story {
 	return slices.DeleteFunc(slices.Clone(past), func(e *journal.Entry) bool { return e.FailedOver() != failovers })
 }
 
-// lostNow answers while the master is lost or cannot be examined. found is false for any other master.
+// lostNow says whether writes are lost while the master is down or cannot be probed. found is false for any other master.
 func (s Situation) lostNow() (claim topology.Claim, found bool) {
 	master, open := s.Seen.Chain.Master(), s.promoting()
 	switch {
@@ -107,7 +107,7 @@ func movedByHand(master string) topology.Claim {
 	return topology.Claimf(topology.Unknown, "failoverd did not move the master. %s had every write that the watchers had seen.", master)
 }
 
-// lostBy adds to the history's answer what a failed master holds that answers again.
+// lostBy says whether a history entry lost writes, taking into account the errant transactions of a failed master that answers again.
 func (s Situation) lostBy(e *journal.Entry, past story) topology.Claim {
 	claim := past.lostBy(e)
 	if !e.FailedOver() || past.returnOf(e) != nil || past.savedAfter(e) != nil || s.blind() || !s.Seen.Up(e.From) {
@@ -125,7 +125,7 @@ func (s Situation) lostBy(e *journal.Entry, past story) topology.Claim {
 	return claim
 }
 
-// lostBy says whether an entry of the story stands for lost writes.
+// lostBy says whether an entry lost writes, from the history alone.
 func (past story) lostBy(e *journal.Entry) topology.Claim {
 	if failover := past.failoverBefore(e); failover != nil {
 		e = failover
@@ -155,7 +155,7 @@ func (past story) lostBy(e *journal.Entry) topology.Claim {
 	return nothingLost
 }
 
-// wasUnprotected says that a failed master may have acknowledged writes that no other server received.
+// wasUnprotected reports whether a failed master may have acknowledged writes that no other server received.
 func wasUnprotected(e *journal.Entry) bool {
 	return e.Loss != nil || e.Protection != nil && !e.Protection.Held
 }

@@ -9,13 +9,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// story has the entries of one product, oldest first.
+// story is the journal entries of one product, oldest first.
 type story []*journal.Entry
 
-// shownFor is how long a summary tells of something that is over.
+// shownFor is how long a summary keeps reporting an event that is over.
 const shownFor = 24 * time.Hour
 
-// story returns the product's past, with what the open plan has done so far.
+// story returns the product's journal entries, with what the open plan has done so far.
 func (s Situation) story() story {
 	past := story(slices.Clip(s.Past))
 	if e := s.Product.OpenEntry(); e != nil && s.promoting() == nil {
@@ -38,7 +38,7 @@ func (s Situation) story() story {
 	return past
 }
 
-// recent returns the entries that a summary still tells of, newest first.
+// recent returns the entries that a summary still reports, newest first.
 func (past story) recent(chain topology.Chain, now time.Time) story {
 	var out story
 	for _, e := range slices.Backward(past) {
@@ -56,7 +56,7 @@ func (past story) recent(chain topology.Chain, now time.Time) story {
 	return out
 }
 
-// isNews says that the entry is about the master, or about data that the chain may lack.
+// isNews reports whether the entry is about the master, or about data that the chain may lack.
 func isNews(e *journal.Entry) bool {
 	kind := promote.Kind(e.What)
 	return kind == promote.Failover || kind == promote.Switchover && (e.Plan != 0 || e.Result != "") ||
@@ -101,7 +101,7 @@ func (past story) savedAfter(failover *journal.Entry) (found *journal.Entry) {
 	return found
 }
 
-// failoverBefore returns the failover whose failed master the entry saved transactions of. It is nil if the entry did something else.
+// failoverBefore returns the failover whose old master's transactions e saved, or nil if e did something else.
 func (past story) failoverBefore(e *journal.Entry) *journal.Entry {
 	saved := e.Saved()
 	if saved == nil {
@@ -118,7 +118,7 @@ func (past story) failoverBefore(e *journal.Entry) *journal.Entry {
 	return nil
 }
 
-// promotedFromBackup says that a failover's target was restored from a backup, and had no master to catch up with since.
+// promotedFromBackup reports whether a failover's target was restored from a backup, and had no master to catch up with since.
 func (past story) promotedFromBackup(failover *journal.Entry) bool {
 	for _, e := range slices.Backward(past[:max(slices.Index(past, failover), 0)]) {
 		if e.Returned == failover.To || e.Promoted() {

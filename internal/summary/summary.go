@@ -22,7 +22,7 @@ type Summary struct {
 	Do   Task           `json:"do"`
 }
 
-// Happening is one thing that happened to a product, or is happening.
+// Happening is one past or present event of a product, such as a failover.
 type Happening struct {
 	Kind Kind `json:"kind"`
 	// At is when it began. It is zero when that is not known.
@@ -45,7 +45,7 @@ const (
 	Repair     Kind = "repair"     // the master was opened again, or a server's data was replaced
 )
 
-// Task is what the reader has to do.
+// Task is what the operator has to do about a product.
 type Task struct {
 	// Needed is false when nothing has to be done now.
 	Needed bool `json:"needed"`
@@ -121,7 +121,7 @@ func (s Summary) Failover() *Happening {
 	return nil
 }
 
-// Quiet says that nothing happened, writes work, nothing was lost and nothing has to be done.
+// Quiet reports whether nothing happened, writes work, nothing was lost and nothing has to be done.
 func (s Summary) Quiet() bool { return len(s.Happened) == 0 && s.Urgency() == 0 }
 
 // Urgency orders summaries: the reader should see one with a higher number first. It is 0 unless something is wrong or failed over.
@@ -134,7 +134,7 @@ func (s Summary) Urgency() int {
 	return 0
 }
 
-// probesLast is longer than any status probe counts.
+// probesLast is the age after which no status probe counts any more.
 const probesLast = 10 * time.Second
 
 // sincePromotion returns the situation without what is from before the latest promotion: status probes, and the leader's verdict.
@@ -154,10 +154,10 @@ func (s Situation) sincePromotion() Situation {
 	return s
 }
 
-// judged says that the verdict is a leader's.
+// judged reports whether the verdict is a leader's.
 func (s Situation) judged() bool { return s.Verdict.Row().Name != "" }
 
-// blind says that the watchers cannot tell how the servers are.
+// blind reports whether the watchers cannot tell how the servers are.
 func (s Situation) blind() bool {
 	return !s.judged() || s.Verdict.Rule == topology.RuleTooFewViews || s.Seen.TooFewViews()
 }
@@ -170,7 +170,7 @@ func (s Situation) promoting() *promote.Progress {
 	return nil
 }
 
-// failoverDue says that the master is lost, whether or not another server can be promoted.
+// failoverDue reports whether the master is lost, whether or not another server can be promoted.
 func (s Situation) failoverDue() bool {
 	return s.Verdict.Action == topology.Failover || s.Verdict.Row().BlocksFailover != ""
 }

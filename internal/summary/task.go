@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// task returns the first thing that needs a person: what is wrong now, then a loss, then what weakens the next failover or restore.
+// task returns the operator's most urgent task: what is wrong now, then a data loss, then what weakens the next failover or restore.
 func (s Situation) task(past, recent story) Task {
 	now := s.taskNow(past, recent)
 	if now.Needed {
@@ -58,7 +58,7 @@ func (s Situation) task(past, recent story) Task {
 	return now
 }
 
-// nothingNow begins a task that can wait for the morning.
+// nothingNow starts the text of a task that is not urgent.
 const nothingNow = "Nothing now."
 
 // accepted returns the first request whose dry run passes now, or nil.
@@ -73,7 +73,7 @@ func ask(r *promote.Request, format string, args ...any) Task {
 	return t
 }
 
-// repairs says that the verdict asks for a plan.
+// repairs reports whether the verdict asks for a plan.
 func repairs(v topology.Verdict) bool {
 	return !slices.Contains([]topology.Action{topology.None, topology.Wait, topology.Alert}, v.Action)
 }
@@ -84,7 +84,7 @@ func run(command, format string, args ...any) Task {
 	return Task{Needed: true, Command: command, Text: fmt.Sprintf(format, append([]any{`"` + command + `"`}, args...)...)}
 }
 
-// shortRepair is how long a plan takes at most that does not wait or copy data.
+// shortRepair is the longest that a plan takes if it neither waits nor copies data.
 const shortRepair = 10 * time.Second
 
 func (s Situation) taskNow(past, recent story) Task {
@@ -196,7 +196,8 @@ func (s Situation) taskForAlert(v topology.Verdict) Task {
 	return run("explain "+product, "%[2]s %[1]s has the details.", sentence(v.Advice(product)))
 }
 
-// taskToRebuild names the rebuild of a server, after the sentence why. It is not needed if every rebuild would be refused.
+// taskToRebuild returns the task of rebuilding a server, with why as its first sentence. Needed is false if every rebuild would be
+// refused.
 func (s Situation) taskToRebuild(name, why string) Task {
 	r := s.accepted(promote.Request{Verb: promote.VerbRebuild, Server: name},
 		promote.Request{Verb: promote.VerbRebuild, Server: name, AcceptLoss: true})
@@ -210,7 +211,8 @@ func (s Situation) taskToRebuild(name, why string) Task {
 		Text: fmt.Sprintf("%s See what its rebuild puts at risk: %q. To go on: %q.", why, r.DryRun(), r.Command())}
 }
 
-// taskForMissing lets a server wait for the morning while the chain would survive the loss of its master.
+// taskForMissing returns the task for a server that does not answer. It is not urgent while the chain would survive the loss of its
+// master.
 func (s Situation) taskForMissing(v topology.Verdict, failed bool) Task {
 	what := fmt.Sprintf("find out why %s does not answer", v.Server)
 	if failed {

@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// withChannels adds the outside channels that a promotion left behind to a task. No other task hides them, for the master gets nothing
-// from there until a person acts. They wait only for the next master.
+// withChannels adds to a task the outside replication channels that a promotion left behind. No other task hides them, because the master
+// receives nothing from them until an operator acts. They are held back only while there is no master.
 func (s Situation) withChannels(other Task) Task {
 	if s.blind() || s.promoting() != nil || s.failoverDue() {
 		return other
@@ -39,8 +39,8 @@ func (s Situation) withChannels(other Task) Task {
 	return t
 }
 
-// channelFirst is what a person must know of a channel at an old master before starting or rebuilding that server, with a space at its end.
-// MySQL starts every channel when it starts, even at a read-only server. failoverd starts only the default one.
+// channelFirst returns what the operator must know about a channel at an old master before starting or rebuilding it, with a trailing
+// space. MySQL starts every channel at startup, even on a read-only server. failoverd starts only the default one.
 func (s Situation) channelFirst(c topology.OutsideChannel) string {
 	server, _ := s.Seen.Chain.Server(c.Server)
 	switch {

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// taskForLostMaster names the way to a new master that gives up least.
+// taskForLostMaster advises the way to a new master that loses the least.
 func (s Situation) taskForLostMaster() Task {
 	chain := s.Seen.Chain
 	if r := s.accepted(promote.Request{Verb: promote.VerbFailover}); r != nil {
@@ -33,7 +33,7 @@ func (s Situation) taskForHanging() Task {
 	return run("explain "+chain.Product, "Check whether the disk of %[2]s is full or stuck. %[1]s has the details.", chain.Master())
 }
 
-// taskForDispute is for a server that somebody may have made the master.
+// taskForDispute returns the task for a second writable server that an operator may have made the master.
 func (s Situation) taskForDispute(v topology.Verdict) Task {
 	t := run("explain "+s.Seen.Chain.Product, "Decide which server is the master. %s has the details.")
 	if master, _ := s.Seen.Facts(s.Seen.Chain.Master()); master != nil && master.Open() && s.Seen.Up(s.Seen.Chain.Master()) {
@@ -45,7 +45,7 @@ func (s Situation) taskForDispute(v topology.Verdict) Task {
 	return t
 }
 
-// taskForStall names what gives the master's commits an acker again.
+// taskForStall advises how to get an acker back when the master's commits wait.
 func (s Situation) taskForStall() Task {
 	chain, open := s.Seen.Chain, s.Product.Open
 	if due := s.Seen.Due(); repairs(due) {
@@ -77,7 +77,8 @@ func (s Situation) taskForStall() Task {
 	return s.orUnprotected(startServer(chain, away, "Commits wait until a replica acknowledges."))
 }
 
-// taskToReturn brings back a server that answers, is out of rotation and could acknowledge. It is not needed for any other.
+// taskToReturn advises bringing back a server that answers, is out of rotation and could acknowledge. Needed is false for any other
+// server.
 func (s Situation) taskToReturn(server topology.Server) Task {
 	switch {
 	case !s.Seen.Up(server.Name) || server.Promote == topology.PromoteNever:
@@ -106,7 +107,7 @@ func (s Situation) awayReplica() string {
 	return ""
 }
 
-// orUnprotected adds the last way out of a stall. Mode observe is never refused.
+// orUnprotected appends the last resort for stalled commits: mode observe, which is never refused, and semi-sync off.
 func (s Situation) orUnprotected(t Task) Task {
 	master := s.Seen.Chain.Master()
 	t.Text += fmt.Sprintf(" Or go on unprotected: \"failoverd mode %s observe\", then %s at %s%s.",

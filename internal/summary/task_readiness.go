@@ -59,14 +59,14 @@ func (s Situation) taskForObstacle(r promote.Rehearsal) Task {
 	return run("doctor "+chain.Product, "%[2]s Find the cause: %[1]s.", why)
 }
 
-// serversAtFault says that the servers would keep writes from returning after the loss of some host.
+// serversAtFault reports whether the servers would keep writes from returning after the loss of some host.
 func (s Situation) serversAtFault() bool {
 	return slices.ContainsFunc(s.Readiness, func(r promote.Rehearsal) bool {
 		return r.Obstacle == promote.ObstacleServers || r.Obstacle == promote.ObstacleNoAcker
 	})
 }
 
-// taskToAllow lets failoverd act on a product that is observed or paused. why is the sentence before the command.
+// taskToAllow advises ending the pause or mode observe, so that failoverd may act. why is the sentence before the command.
 func (s Situation) taskToAllow(why string) Task {
 	chain := s.Seen.Chain
 	if chain.Mode == topology.Auto {

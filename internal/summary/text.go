@@ -41,7 +41,7 @@ func (s Summary) HappenedText(now time.Time) string {
 	return strings.Join(parts, " ")
 }
 
-// Dated returns the text after its time and plan, such as "2026-03-01 03:12:09 UTC (2 min ago), plan 7: Master db1 failed, …".
+// Dated returns the text prefixed with its time and plan, such as "2026-03-01 03:12:09 UTC (2 min ago), plan 7: Master db1 failed, …".
 func (h Happening) Dated(now time.Time) string {
 	if h.At.IsZero() {
 		return h.Text
@@ -59,7 +59,7 @@ func (h Happening) Dated(now time.Time) string {
 // sentence ends a text with a full stop.
 func sentence(text string) string { return strings.TrimRight(text, ". ") + "." }
 
-// count is "1 transaction" or "2 transactions".
+// count formats a count with its noun: "1 transaction", "2 transactions".
 func count(n int64, what string) string {
 	if n == 1 {
 		return "1 " + what

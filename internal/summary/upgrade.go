@@ -10,7 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Versions says which series of MySQL run where, which way back there is, and what comes next. It is empty with one series.
+// Versions describes an upgrade in progress: which MySQL series runs where, whether it can be rolled back, and the next step. It is empty
+// with one series.
 func Versions(p *topology.Assessment) string {
 	mix := p.Mix()
 	if mix == "" {
@@ -33,6 +34,7 @@ func Versions(p *topology.Assessment) string {
 	return strings.Join(append(parts, "Next: "+nextStep(p)), ". ")
 }
 
+// wayBack says whether an upgrade can be rolled back by a switchover to this fallback.
 func wayBack(p *topology.Assessment, s topology.Server) string {
 	back := promote.Accepted(p.Case, nil, promote.Request{Verb: promote.VerbSwitchover, Server: s.Name})
 	age, known := p.DataAge(s.Name)
@@ -47,7 +49,8 @@ func wayBack(p *topology.Assessment, s topology.Server) string {
 	return fmt.Sprintf("Way back: %s, %s behind: %q", s.Name, age.Std().Round(time.Second), back.Command())
 }
 
-// nextStep orders an upgrade: the replicas with the least duties first, then a switchover, and the way back last.
+// nextStep advises the next step of a MySQL upgrade: the replicas with the fewest duties first, then a switchover, and the last
+// fallback at the end.
 func nextStep(p *topology.Assessment) string {
 	if i := slices.IndexFunc(p.Chain.Servers, func(s topology.Server) bool { return s.Standing == topology.Maintenance }); i >= 0 {
 		name := p.Chain.Servers[i].Name
@@ -91,7 +94,8 @@ func upgradeStep(p *topology.Assessment, s topology.Server) string {
 	return text
 }
 
-// taskForVersion is the task for an alert that has the server's version of MySQL as its cause, or that no rebuild can end because of it.
+// taskForVersion returns the task for an alert that has the server's version of MySQL as its cause, or that no rebuild can end
+// because of it.
 func (s Situation) taskForVersion(v topology.Verdict) Task {
 	p, name := s.Seen, v.Server
 	status := "status " + p.Chain.Product
@@ -114,8 +118,8 @@ func (s Situation) taskForVersion(v topology.Verdict) Task {
 	return Task{}
 }
 
-// taskForUpgradedReplica is the task for a replica of a newer series than the master whose applier has stopped. It is not needed where
-// the task for any stopped applier will do.
+// taskForUpgradedReplica returns the task for a replica of a newer series than the master whose applier has stopped. It is not
+// needed where the task for any stopped applier will do.
 func (s Situation) taskForUpgradedReplica(name string) Task {
 	status := "status " + s.Seen.Chain.Product
 	facts, _ := s.Seen.Facts(name)

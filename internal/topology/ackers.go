@@ -15,7 +15,7 @@ type AckerChange struct {
 	Acks int
 }
 
-// Set is the acker set after the change.
+// Set returns the acker set after the change.
 func (r AckerChange) Set(before []string) []string {
 	var out []string
 	for _, name := range before {
@@ -31,7 +31,7 @@ func (r AckerChange) Set(before []string) []string {
 	return out
 }
 
-// WantsAcker says whether the policy wants servers of this seat to acknowledge.
+// WantsAcker reports whether the policy wants servers of this seat to acknowledge.
 func (p Policy) WantsAcker(seat Seat) bool {
 	if len(p.Ackers) == 0 {
 		return seat == Candidate
@@ -39,20 +39,20 @@ func (p Policy) WantsAcker(seat Seat) bool {
 	return slices.Contains(p.Ackers, seat)
 }
 
-// wanted says whether the server should be in the acker set.
+// wanted reports whether the server should be in the acker set.
 func (p *Assessment) wanted(s Server) bool {
 	return s.Standing == In && s.Name != p.master.Name && p.Chain.Policy.WantsAcker(s.Seat) && p.mayAck(s.Name) && !p.IsStopping(s.Name)
 }
 
-// mayAck says that no requirement keeps the server from acknowledging.
+// mayAck reports whether no requirement keeps the server from acknowledging.
 func (p *Assessment) mayAck(name string) bool { return p.Barred(name, AsAcker) == nil }
 
-// fit are those of the set that may acknowledge.
+// fit returns the servers of the set that may acknowledge.
 func (p *Assessment) fit(set []string) []string {
 	return slices.DeleteFunc(slices.Clone(set), func(name string) bool { return !p.mayAck(name) })
 }
 
-// relief is the server that takes over from an acker which fails a requirement, empty when none has to or can.
+// relief returns the server that replaces an acker which fails a requirement. It is empty if none is needed or available.
 func (p *Assessment) relief() string {
 	fit := p.fit(p.Chain.Ackers)
 	if len(fit) == len(p.Chain.Ackers) || len(p.Counted(fit, nil)) >= p.Chain.AcksNeeded() {
@@ -61,8 +61,8 @@ func (p *Assessment) relief() string {
 	return p.nextOf(func(name string) bool { return !p.Chain.IsAcker(name) && !p.backsOff(RuleAckersAstray, name) })
 }
 
-// acks says whether the acker answers and is up to date: it acknowledges, or will
-// in a moment. The writes stall meanwhile, so the timeout is short.
+// acks reports whether the acker answers and is up to date, so that it acknowledges now or in a moment. Writes stall meanwhile, so
+// the timeout is short.
 func (p *Assessment) acks(name string) bool {
 	a := p.seen[name]
 	if a == nil || a.server.Standing != In || p.behind(a) || p.Unable(name, AsAcker) != nil && !p.acknowledges(name) {
@@ -74,14 +74,14 @@ func (p *Assessment) acks(name string) bool {
 	return a.missed() < p.quorum() || (!p.refusedByAll(a) && a.unanswered < ackerTimeout)
 }
 
-// receives says that the server could acknowledge for the master this moment.
+// receives reports whether the replica receives from the master and is not far behind, so that it could acknowledge now.
 func (p *Assessment) receives(s *seen) bool {
 	return s.up() && s.facts != nil && s.facts.Link != nil && s.facts.Link.IO == On &&
 		s.facts.Link.SourceAddr == p.master.Addr() && !p.behind(s)
 }
 
-// keepsUp says that the server holds all that the master had when one of the
-// watchers looked last: one whose disk hangs answers, and lacks more and more of it.
+// keepsUp reports whether the replica has all that the master had at some watcher's latest probe. A replica whose disk hangs still
+// answers, but falls behind.
 func (p *Assessment) keepsUp(s *seen) bool {
 	held := s.facts.Held()
 	for _, v := range p.fresh {
@@ -93,10 +93,8 @@ func (p *Assessment) keepsUp(s *seen) bool {
 	return false
 }
 
-// proven says that an acker's process is dead, by two witnesses: a majority is
-// refused by its host, and the master counts no semi-sync replica that is not
-// one of the others. The right to acknowledge does not survive a restart, so it
-// is out of the game until it is armed again.
+// proven reports whether an acker's mysqld is certainly dead: its host refuses a majority of the watchers, and the other replicas
+// account for all semi-sync clients of the master. Semi-sync is off after a restart, so it cannot acknowledge until it is armed.
 func (p *Assessment) proven(name string) bool {
 	a, mf := p.seen[name], p.masterFacts()
 	if a == nil || mf == nil || !p.refusedByAll(a) || a.alive > 0 {
@@ -115,8 +113,8 @@ func (p *Assessment) proven(name string) bool {
 	return mf.Source.Clients <= others
 }
 
-// rescue is the change without which commits at the master wait: another server
-// takes over, or it waits for fewer. The sentence says why, empty when all is well.
+// rescue returns the acker change that unblocks waiting commits: another server takes over, or the master waits for fewer. The
+// string is the reason, empty if no change is needed or possible.
 func (p *Assessment) rescue() (AckerChange, string) {
 	live, outsiders := 0, p.outsiders()
 	for _, acker := range p.Chain.Ackers {
@@ -171,8 +169,7 @@ func (p *Assessment) rescue() (AckerChange, string) {
 	return AckerChange{}, ""
 }
 
-// tidy is the change that makes the acker set what the policy wants, and what makes up
-// for ackers that are silent, as far as that is possible now.
+// tidy returns the acker change that restores the policy's acker set and compensates for silent ackers, as far as is possible now.
 func (p *Assessment) tidy() AckerChange {
 	r := AckerChange{}
 	need, want, c := p.Chain.AcksNeeded(), max(p.Chain.Policy.Acks, 1), p.cover()
@@ -231,7 +228,7 @@ func (p *Assessment) tidy() AckerChange {
 	return r
 }
 
-// whole is how many of the servers acknowledge for the master, or will once they are armed.
+// whole counts the servers of the set that acknowledge for the master and keep up, or will once they are armed.
 func (p *Assessment) whole(set, arming []string) int {
 	n := 0
 	for _, name := range p.Counted(set, arming) {
@@ -242,8 +239,8 @@ func (p *Assessment) whole(set, arming []string) int {
 	return n
 }
 
-// Counted lists those of the set that the master can count on, or will once they are armed.
-// Under load they lack a commit at most looks, for as long as it does not wait for them.
+// Counted returns the servers of the set that receive from the master with semi-sync on, or will once they are armed. They need not
+// keep up: under load a replica lacks a commit at most probes, until the master waits for it.
 func (p *Assessment) Counted(set, arming []string) []string {
 	return slices.DeleteFunc(slices.Clone(set), func(name string) bool {
 		s := p.seen[name]
@@ -251,7 +248,7 @@ func (p *Assessment) Counted(set, arming []string) []string {
 	})
 }
 
-// AckerChange is the change of the acker set that a rule asks for.
+// AckerChange returns the change of the acker set that a rule asks for.
 func (p *Assessment) AckerChange(rule RuleName) AckerChange {
 	if rule == RuleAckersLost || rule == RuleLoginsBlocked {
 		change, _ := p.rescue()
@@ -260,8 +257,7 @@ func (p *Assessment) AckerChange(rule RuleName) AckerChange {
 	return p.tidy()
 }
 
-// Without is the change that lets one acker go, with another in its place where
-// that is needed; false when commits would wait.
+// Without returns the change that removes one acker, with a substitute if one is needed. It returns false if commits would then wait.
 func (p *Assessment) Without(name string) (AckerChange, bool) {
 	change := AckerChange{Drop: []string{name}, Acks: p.Chain.AcksNeeded()}
 	if s := p.seen[name]; !s.up() {
@@ -289,10 +285,10 @@ func (p *Assessment) Without(name string) (AckerChange, bool) {
 	return change, left > 0
 }
 
-// Proven says that an acker's process is dead for certain.
+// Proven reports whether an acker's mysqld is certainly dead.
 func (p *Assessment) Proven(name string) bool { return p.proven(name) }
 
-// Whole lists those of the set that receive from the master now.
+// Whole returns the servers of the set that acknowledge for the master and keep up with it.
 func (p *Assessment) Whole(set []string) []string {
 	return slices.DeleteFunc(slices.Clone(set), func(name string) bool { return p.whole([]string{name}, nil) == 0 })
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// AckerAdvice says what the loss of the candidate costs with the chain's policy, and which policy would spare that with
-// these servers and zones. better is empty when there is none, or no need for one.
+// AckerAdvice describes how commits are affected when an acker is lost, and suggests a policy that avoids the wait with these servers and
+// zones. better is empty if there is no such policy, or no need for one.
 func (c Chain) AckerAdvice() (now, better string) {
 	need := max(c.Policy.Acks, 1)
 	standing, _ := c.mayAckIn(Candidate, Slave, Dump)
@@ -42,7 +42,7 @@ func (c Chain) AckerAdvice() (now, better string) {
 	return now + ", and a further acker would be in the master's zone or leave too few", ""
 }
 
-// mayAckIn are the servers in these seats that may acknowledge, and how many of them share the master's zone.
+// mayAckIn returns the servers in these seats that may acknowledge, and how many of them share the master's zone.
 func (c Chain) mayAckIn(seats ...Seat) (servers []Server, near int) {
 	master, _ := c.At(Master)
 	for _, s := range c.Servers {

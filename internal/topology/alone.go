@@ -7,9 +7,9 @@ import "fmt"
 // acknowledges may be nowhere else, so nothing is promoted without it, and the set shrinks
 // again only once the other server has everything.
 
-// goesAlone names the server whose absence lets the master acknowledge alone now. A replica
-// that only the watchers miss still acknowledges. One whose data has to be replaced is gone,
-// too: a copy of the master waits for the commits, and those would wait for the copy.
+// goesAlone returns the other server of a chain of two if its absence lets the master commit alone now (aloneAfter). A replica that only
+// the watchers miss still acknowledges. One that must be rebuilt counts as absent: its clone would wait for the master's commits, and they
+// for the clone.
 func (p *Assessment) goesAlone() string {
 	mf := p.masterFacts()
 	if p.Chain.Policy.AloneAfter == 0 || len(p.Chain.Servers) != 2 || mf == nil {
@@ -29,8 +29,8 @@ func (p *Assessment) goesAlone() string {
 	return ""
 }
 
-// ackedElsewhere says why nothing is promoted after the master acknowledged alone, or with a replica that no failover can
-// stop or ask. It is empty when neither is so.
+// ackedElsewhere returns why no server may be promoted if the master acknowledged alone, or through a replica that no failover can
+// stop or query. Otherwise it is empty.
 func (p *Assessment) ackedElsewhere() string {
 	if hosts := p.unknownAckers(); len(hosts) > 0 {
 		return fmt.Sprintf("%s had acknowledgements from %s, which is none of its ackers, and those writes may be nowhere else",

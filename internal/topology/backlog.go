@@ -6,17 +6,15 @@ import (
 	"time"
 )
 
-// Backlog measures how old the oldest write is that a replica has not received, as one
-// watcher sees it, by its own clock. It counts between looks at the master, so a replica
-// that is well shows a second or two.
+// Backlog measures the age of the oldest write that a replica has not received, by one watcher's clock. Its resolution is the time between
+// probes of the master, so a healthy replica shows a second or two.
 type Backlog struct {
 	mark     GTIDSet   // a state of the master that the replica did not hold all of yet
 	markedAt time.Time // when the master was in it
-	wholeAt  time.Time // the latest state that the replica held all of, or the first look
+	wholeAt  time.Time // the latest state that the replica held all of, or the first probe
 }
 
-// Heed takes what the master had executed at a time, and what the replica holds now, and
-// returns how much later than what it holds that is.
+// Heed records what the master had executed at a time and what the replica holds now, and returns how far the replica is behind.
 func (b *Backlog) Heed(master GTIDSet, at time.Time, held GTIDSet) Duration {
 	switch {
 	case b.markedAt.IsZero() || held.Contains(master):
@@ -27,14 +25,14 @@ func (b *Backlog) Heed(master GTIDSet, at time.Time, held GTIDSet) Duration {
 	return Duration(at.Sub(b.wholeAt))
 }
 
-// Backlogs are those of a chain's replicas. They are kept while the master acknowledges
-// alone: else the acker has what counts.
+// Backlogs tracks the Backlog of each replica of a chain. It does so only with async durability: with semi-sync the acker has every write
+// that counts.
 type Backlogs struct {
 	master string
 	of     map[string]*Backlog
 }
 
-// Heed notes what the view shows, and puts into its sightings what each replica lacks.
+// Heed updates the backlogs from the view, and sets Sighting.Lacks for each replica in it.
 func (b *Backlogs) Heed(chain Chain, v View, now time.Time) {
 	if chain.Policy.Durability != Async {
 		return
@@ -58,11 +56,11 @@ func (b *Backlogs) Heed(chain Chain, v View, now time.Time) {
 	}
 }
 
-// usualLoss is MaxLoss of a policy that does not say.
+// usualLoss applies when the policy sets no MaxLoss.
 const usualLoss = Duration(time.Minute)
 
-// dropsTooMuch says that a failover would lose more than the policy allows without a person: the server to promote, and
-// all that could feed it, lack what the master acknowledged alone.
+// dropsTooMuch describes the loss if an async failover would lose more than MaxLoss, counting all that the target can be fed. Otherwise it
+// is empty.
 func (p *Assessment) dropsTooMuch() string {
 	target, _ := p.target()
 	if p.Chain.Policy.Durability != Async || target == nil || target.facts == nil {
@@ -79,7 +77,7 @@ func (p *Assessment) dropsTooMuch() string {
 		target.server.Name, p.master.Name, lasting(lacks), p.Unreceived(target.server.Name).Count())
 }
 
-// feeders are the other survivors that the target can be fed from.
+// feeders returns the surviving replicas from which the promotion target can fetch missing transactions.
 func (p *Assessment) feeders(target *seen) []*seen {
 	var out []*seen
 	for _, s := range p.Chain.Servers {
@@ -92,8 +90,8 @@ func (p *Assessment) feeders(target *seen) []*seen {
 	return out
 }
 
-// Unreceived is what the master was last seen to have and neither the target nor a server
-// that it can be fed from holds, where the master acknowledged alone.
+// Unreceived returns what an async failover to target would lose: the master's last seen transactions that neither target nor a server
+// that can feed it holds. It is empty if the master waited for acknowledgements.
 func (p *Assessment) Unreceived(target string) GTIDSet {
 	s, master := p.seen[target], p.seen[p.master.Name].facts
 	if p.Chain.AcksAtMaster() > 0 || s == nil || s.facts == nil || master == nil {
@@ -106,9 +104,10 @@ func (p *Assessment) Unreceived(target string) GTIDSet {
 	return missing
 }
 
-// DropsTooMuch says so of the failover that would be made now, empty when it may be.
+// DropsTooMuch describes the loss if a failover now would lose more than MaxLoss. Otherwise it is empty.
 func (p *Assessment) DropsTooMuch() string { return p.dropsTooMuch() }
 
+// farBehind matches if an async failover would lose more than MaxLoss.
 func farBehind(p *Assessment) (found, bool) {
 	why := p.dropsTooMuch()
 	if why == "" {

@@ -2,7 +2,7 @@ package topology
 
 import "slices"
 
-// Backoffs is what the leader tried a moment ago, and does not try again until some time has passed.
+// Backoffs lists what the leader tried recently, and does not retry until some time has passed.
 type Backoffs struct {
 	// Repairs are those that failed. Judge passes over them, so that they do not stand in the way of others.
 	Repairs []Backoff `json:"repairs,omitempty"`

@@ -5,13 +5,11 @@ import (
 	"time"
 )
 
-// LeftAlone is how long failoverd leaves a server as a person made it with a statement: a
-// master that was closed, or a replica that was stopped.
+// LeftAlone is how long failoverd does not undo an operator's manual change: a master made read-only, or a replica stopped.
 const LeftAlone = Duration(5 * time.Minute)
 
-// ByHand says whether a person closed this master or stopped this replica while it ran, by two looks at it with this
-// distance in time. was is the answer of the previous look. A restarted server is closed, and may not replicate, without
-// a person's doing.
+// ByHand reports whether an operator made this master read-only or stopped this replica, by comparing two probes that are this far apart.
+// was is the previous result. A restart does not count, although it leaves a server read-only and may stop replication.
 func (f Facts) ByHand(before *Facts, apart Duration, was bool) bool {
 	const rounding = Duration(2 * time.Second)
 	if before == nil || f.Uptime == 0 || f.Uptime+rounding < before.Uptime+apart || f.UUID != before.UUID {
@@ -24,14 +22,14 @@ func (f Facts) ByHand(before *Facts, apart Duration, was bool) bool {
 	return f.Link.ApplierStopped() && (was || before.Link != nil && !before.Link.ApplierStopped())
 }
 
-// ApplierStopped says that the applier does not run, and that no error stopped it.
+// ApplierStopped reports whether the SQL thread is stopped without an error.
 func (l Link) ApplierStopped() bool { return l.SQL == Off && l.SQLError == "" }
 
-// HoldsBack says that the server is not meant to execute its relay log now.
+// HoldsBack reports whether the replica is deliberately not executing its relay log: it is delayed, or its applier was stopped.
 func (l Link) HoldsBack() bool { return l.Delay > 0 || l.ApplierStopped() }
 
-// leftAlone is until when the server is left as a person made it. A master that failoverd closed
-// itself is told by the time: it was not seen open after the last plan ended.
+// leftAlone returns until when an operator's manual change at the server is respected. A master that failoverd made read-only does
+// not count: it was not seen writable after the last plan ended.
 func (p *Assessment) leftAlone(s *seen) (until time.Time, ok bool) {
 	if s.byHand == 0 || s.byHand >= LeftAlone {
 		return time.Time{}, false
@@ -39,6 +37,7 @@ func (p *Assessment) leftAlone(s *seen) (until time.Time, ok bool) {
 	return p.Now.Add((LeftAlone - s.byHand).Std()).UTC().Round(time.Second), true
 }
 
+// masterClosedByHand matches a master that an operator made read-only, for as long as that is respected.
 func masterClosedByHand(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
 	if mf == nil || mf.Open() || mf.Link != nil {
@@ -51,7 +50,8 @@ func masterClosedByHand(p *Assessment) (found, bool) {
 			p.master.Name, Clock(until), p.Chain.Product)}, ok
 }
 
-// stoppedByHand: an acker is left alone only while it acknowledges, for else writes would wait.
+// stoppedByHand reports whether an operator stopped the replica's applier, and until when that is respected. For an acker it is respected
+// only while it acknowledges, or writes would wait.
 func (p *Assessment) stoppedByHand(s *seen) (time.Time, bool) {
 	if s.facts == nil || s.facts.Link == nil || !s.facts.Link.ApplierStopped() {
 		return time.Time{}, false

@@ -21,14 +21,14 @@ type Case struct {
 	// Settled is the time since the chain was last changed by a plan, or since the leader was elected. Facts from before
 	// say nothing about the present chain and do not count. 0 means without limit.
 	Settled Duration `json:"settled,omitempty"`
-	// MarkAge is the time since the chain's high-water mark last grew: looks at the master
-	// from before may lack some of it. 0 means that all looks are younger.
+	// MarkAge is the time since the chain's high-water mark last grew: probes of the master
+	// from before may lack some of it. 0 means that all probes are younger.
 	MarkAge Duration `json:"markAge,omitempty"`
 	// Published says that the newest published document shows the chain as it is.
 	Published bool `json:"published"`
 	// Backoffs are what the leader does not try again at the moment.
 	Backoffs Backoffs `json:"backoffs,omitzero"`
-	// Refilling is the server that a dump service fills from a copy in an object store at the moment, empty for none. It
+	// Refilling is the server that a dump service fills from a backup at the moment, empty for none. It
 	// ends that within seconds once a server can be copied.
 	Refilling string `json:"refilling,omitempty"`
 	// Backups is what the leader knows of the product's dump service.
@@ -51,10 +51,10 @@ type Case struct {
 	Restarting []string `json:"-"`
 }
 
-// ViewTooOld is the age from which a view is not a witness any more.
+// ViewTooOld is the age above which a watcher's view is ignored.
 const ViewTooOld = Duration(1500 * time.Millisecond)
 
-// Assessment is a case digested: what all fresh views say together.
+// Assessment is a Case with the fresh views of all watchers merged, server by server. Rules and planners query it.
 type Assessment struct {
 	Case
 	*Fitness
@@ -64,7 +64,7 @@ type Assessment struct {
 	seen map[string]*seen
 }
 
-// seen is what the fresh views say of one server.
+// seen is one server's state, merged from the fresh views of all watchers.
 type seen struct {
 	server                                   Server
 	answered, refused, silent, alive, absent int
@@ -86,7 +86,7 @@ type seen struct {
 	facts    *Facts
 	factsAge Duration
 	lasting  lastingFacts
-	// examined is the age of the youngest look at it, however often the chain changed since, 0 when there was none.
+	// examined is the age of the youngest probe of it, however often the chain changed since, 0 when there was none.
 	examined Duration
 	lastErr  string
 	// byHand is how long ago a person closed or stopped it at most, 0 when none did.
@@ -104,7 +104,7 @@ type seen struct {
 	jammedFor Duration
 }
 
-// Digest puts the fresh views of a case together.
+// Digest merges the fresh views of the case into an Assessment.
 func (c Case) Digest() *Assessment {
 	p := &Assessment{Case: c, seen: make(map[string]*seen, len(c.Chain.Servers)), fresh: make([]View, 0, len(c.Views))}
 	p.master, _ = c.Chain.At(Master)
@@ -206,21 +206,22 @@ func (s *seen) add(v View, settled Duration) {
 	}
 }
 
+// missed counts the watchers whose probe was refused or got no answer.
 func (s *seen) missed() int { return s.refused + s.silent }
 
-// up says that some watcher can talk to the server.
+// up reports whether some watcher can talk to the server.
 func (s *seen) up() bool { return s != nil && s.answered > 0 }
 
-// blindTimeout is for a watcher that is short of time.
+// blindTimeout is how long a server may answer pings without a finished status probe. It is long, to allow for an overloaded watcher.
 const blindTimeout = Duration(30 * time.Second)
 
-// blind says that a server answers, and no look at it came to an end for long: its disk may stand still.
+// blind reports whether the server answers pings but no status probe has finished for blindTimeout. Its disk may hang.
 func (s *seen) blind() bool { return s.up() && s.examined >= blindTimeout }
 
 func (p *Assessment) quorum() int { return p.Watchers/2 + 1 }
 
-// factsBeforeMaster are the youngest facts of a server that are not younger than
-// the master's: what they hold, the master has had time to show.
+// factsBeforeMaster returns the newest facts of a server that were read no later than the master's, so that their GTID sets can be
+// compared.
 func (p *Assessment) factsBeforeMaster(s *seen) *Facts {
 	limit := p.seen[p.master.Name].factsAge
 	if s.facts == nil || s.factsAge >= limit {
@@ -239,19 +240,18 @@ func (p *Assessment) factsBeforeMaster(s *seen) *Facts {
 	return best
 }
 
-// masterMissed says that a majority of all watchers cannot reach the master.
+// masterMissed reports whether a majority of all watchers cannot reach the master.
 func (p *Assessment) masterMissed() bool {
 	return p.seen[p.master.Name].missed() >= p.quorum()
 }
 
-// masterRefused says that a majority got "connection refused" from the master's host, and no watcher has any sign of
-// life.
+// masterRefused reports whether a majority got "connection refused" from the master's host, and no watcher has any sign of life.
 func (p *Assessment) masterRefused() bool {
 	m := p.seen[p.master.Name]
 	return m.refused >= p.quorum() && m.answered == 0 && m.alive == 0
 }
 
-// directReplicas are the servers in rotation whose source is the master, or should be.
+// directReplicas returns the servers in rotation whose source is the master, or should be.
 func (p *Assessment) directReplicas() []*seen {
 	var out []*seen
 	for _, s := range p.Chain.Servers {
@@ -262,14 +262,14 @@ func (p *Assessment) directReplicas() []*seen {
 	return out
 }
 
-// follows says that the server was last seen to replicate from source: a slave
-// whose candidate is lost follows the master for a while.
+// follows reports whether the server was last seen to replicate from source: a slave whose candidate is lost follows the master
+// for a while.
 func (p *Assessment) follows(s *seen, source Server) bool {
 	return s.facts != nil && s.facts.Link != nil && s.facts.Link.SourceAddr == source.Addr()
 }
 
-// stillHears says that the replica was seen to receive from the master after
-// the watchers lost it. Facts from before the loss say nothing.
+// stillHears reports whether the replica received from the master after the watchers lost the master. known is false without a probe
+// since then.
 func (p *Assessment) stillHears(r *seen, timeout Duration) (hears, known bool) {
 	if !r.up() || r.facts == nil || r.factsAge >= p.seen[p.master.Name].unanswered {
 		return false, false
@@ -281,15 +281,14 @@ func (p *Assessment) stillHears(r *seen, timeout Duration) (hears, known bool) {
 	return link.Silence < timeout, true
 }
 
-// tellsLate says that the replica's silence says nothing yet: of an idle master that is
-// well it hears only so often. MySQL's default is half a minute.
+// tellsLate reports whether the replica's heartbeat period is so long that its silence proves nothing yet. MySQL's default is 30 s.
 func (s *seen) tellsLate(timeout Duration) bool {
 	link := s.facts.Link
 	return link != nil && link.IO == On && (link.Heartbeat == 0 || link.Heartbeat > timeout && link.Silence < link.Heartbeat+timeout)
 }
 
-// replicasAgree says whether every direct replica that can be asked has lost the
-// master too, with at least one that can be asked. The sentence says how.
+// replicasAgree reports whether all reachable direct replicas, and at least one, have lost the master too. The string gives the
+// evidence.
 func (p *Assessment) replicasAgree(timeout Duration) (bool, string) {
 	agreed := 0
 	late := ""
@@ -318,8 +317,7 @@ func (p *Assessment) replicasAgree(timeout Duration) (bool, string) {
 	return true, fmt.Sprintf("%d of its direct replicas lost it too", agreed)
 }
 
-// missingEverywhere are the transactions below the high-water mark that no
-// server in rotation that answers holds.
+// missingEverywhere returns the transactions below the high-water mark that no server in rotation that answers holds.
 func (p *Assessment) missingEverywhere() GTIDSet {
 	var held GTIDSet
 	last := p.NeedsOutsider()
@@ -331,11 +329,10 @@ func (p *Assessment) missingEverywhere() GTIDSet {
 	return p.Chain.HighWater.Minus(held)
 }
 
-// MissingEverywhere are the transactions below the high-water mark that no server
-// in rotation that answers holds.
+// MissingEverywhere returns the transactions below the high-water mark that no server in rotation that answers holds.
 func (p *Assessment) MissingEverywhere() GTIDSet { return p.missingEverywhere() }
 
-// HeldNowhere is MissingEverywhere without what a server has whose data is doubted.
+// HeldNowhere is like MissingEverywhere, but also counts what servers with doubted data hold.
 func (p *Assessment) HeldNowhere() GTIDSet {
 	missing := p.missingEverywhere()
 	for _, s := range p.seen {
@@ -346,6 +343,7 @@ func (p *Assessment) HeldNowhere() GTIDSet {
 	return missing
 }
 
+// masterFacts returns the master's newest facts, or nil if it does not answer.
 func (p *Assessment) masterFacts() *Facts {
 	m := p.seen[p.master.Name]
 	if !m.up() {
@@ -354,7 +352,7 @@ func (p *Assessment) masterFacts() *Facts {
 	return m.facts
 }
 
-// contacts says in a few words how the watchers see a server.
+// contacts summarises the watchers' probe results, as in "refused for 2 of 3 watchers".
 func (s *seen) contacts(watchers int) string {
 	var parts []string
 	for _, part := range []struct {
@@ -377,28 +375,28 @@ func (s *seen) contacts(watchers int) string {
 	return strings.Join(parts, ", ")
 }
 
-// Up says that some watcher can talk to the named server.
+// Up reports whether some watcher can talk to the named server.
 func (p *Assessment) Up(name string) bool { return p.seen[name].up() }
 
-// Answers says that no watcher has just lost the named server, so that a statement for it is not likely to hang.
+// Answers reports whether no watcher has just lost the named server, so that a statement for it is not likely to hang.
 func (p *Assessment) Answers(name string) bool {
 	s := p.seen[name]
 	return s.up() && (s.missed() == 0 || s.missed() < p.quorum() && s.unanswered > 2*p.Chain.Policy.DeadAfter)
 }
 
-// Alive says that some watcher has a sign of life of the named server.
+// Alive reports whether some watcher has a sign of life of the named server.
 func (p *Assessment) Alive(name string) bool {
 	s := p.seen[name]
 	return s != nil && s.answered+s.alive > 0
 }
 
-// Missed says that a majority of all watchers cannot reach the named server.
+// Missed reports whether a majority of all watchers cannot reach the named server.
 func (p *Assessment) Missed(name string) bool {
 	s := p.seen[name]
 	return s != nil && s.missed() >= p.quorum()
 }
 
-// MissedFor is how long a majority of all watchers could not reach the named server, 0 while it can.
+// MissedFor returns how long a majority of all watchers could not reach the named server, 0 while it can.
 func (p *Assessment) MissedFor(name string) Duration {
 	if !p.Missed(name) {
 		return 0
@@ -406,8 +404,7 @@ func (p *Assessment) MissedFor(name string) Duration {
 	return p.seen[name].unanswered
 }
 
-// Facts are the youngest facts of the named server, nil when no watcher that can
-// be asked has any, and their age.
+// Facts returns the newest facts of the named server and their age. They are nil if no fresh view has any.
 func (p *Assessment) Facts(name string) (*Facts, Duration) {
 	s := p.seen[name]
 	if s == nil {
@@ -416,7 +413,7 @@ func (p *Assessment) Facts(name string) (*Facts, Duration) {
 	return s.facts, s.factsAge
 }
 
-// Contacts says in a few words how the watchers see the named server.
+// Contacts summarises the watchers' probe results for the named server, as in "refused for 2 of 3 watchers".
 func (p *Assessment) Contacts(name string) string {
 	s := p.seen[name]
 	if s == nil {
@@ -425,12 +422,12 @@ func (p *Assessment) Contacts(name string) string {
 	return s.contacts(p.Watchers)
 }
 
-// As is the assessment of the same facts for the chain as a plan will leave it.
+// As returns an assessment of the same facts for another chain, such as the one that a plan will leave.
 func (p *Assessment) As(chain Chain) *Assessment {
 	c := p.Case
 	c.Chain = chain
 	return c.Digest()
 }
 
-// Errant are the errant transactions of the named replica, as it was last seen.
+// Errant returns the errant transactions of the named replica, as it was last seen.
 func (p *Assessment) Errant(name string) GTIDSet { return p.errantAt(p.seen[name]) }

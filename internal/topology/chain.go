@@ -79,7 +79,7 @@ type Server struct {
 	CommitDelay CommitDelay `json:"commitDelay,omitzero" yaml:"-"`
 }
 
-// Preference is a person's word on promoting a server.
+// Preference is the operator's setting for whether a server should be promoted.
 type Preference string
 
 // The preferences. A server that is never promoted never acknowledges either.
@@ -89,7 +89,7 @@ const (
 	PromoteNever   Preference = "never"
 )
 
-// WithFindingsOf returns the server with what the journal has learnt about the data and link of known.
+// WithFindingsOf returns s with the fields copied from known that the journal keeps about a server's data and replication link.
 func (s Server) WithFindingsOf(known Server) Server {
 	s.Doubt, s.Harmless, s.Real, s.CloneMark = known.Doubt, known.Harmless, known.Real, known.CloneMark
 	s.Restoring = known.Restoring
@@ -176,7 +176,7 @@ type Policy struct {
 	ProbeEvery Duration `json:"probeEvery" yaml:"probeEvery"`
 }
 
-// DefaultPolicy is the policy of a product that sets nothing.
+// DefaultPolicy returns the policy of a product that sets nothing.
 func DefaultPolicy() Policy {
 	return Policy{
 		Durability:    SemiSync,
@@ -191,7 +191,7 @@ func DefaultPolicy() Policy {
 	}
 }
 
-// Pause keeps the servers of one chain in their seats: see Action.goesOnPaused.
+// Pause is an operator's pause of one chain: no server changes its seat meanwhile. See Action.goesOnPaused.
 type Pause struct {
 	Actor  string    `json:"actor"`
 	Reason string    `json:"reason"`
@@ -250,7 +250,7 @@ type Chain struct {
 	// that changed nothing.
 	Burning GTIDSet `json:"burning,omitzero"`
 	// DisabledEvents are the scheduled events, as schema.name, that were switched
-	// off by a person when the master was last looked at. The next master cannot
+	// off by a person when the master was last probed. The next master cannot
 	// tell them from those that run: replication switches all of them off.
 	DisabledEvents []string `json:"disabledEvents,omitempty"`
 	// Outsiders are the replicas that are not in the inventory, UnknownAckers the hosts of those that acknowledge for the master.
@@ -290,7 +290,7 @@ func (c Chain) Master() string {
 	return s.Name
 }
 
-// IsAcker says whether the named server is in the committed acker set.
+// IsAcker reports whether the named server is in the committed acker set.
 func (c Chain) IsAcker(name string) bool {
 	for _, acker := range c.Ackers {
 		if acker == name {
@@ -300,7 +300,7 @@ func (c Chain) IsAcker(name string) bool {
 	return false
 }
 
-// AcksNeeded is how many of the ackers have each acknowledged commit, 0 without semi-sync.
+// AcksNeeded returns how many of the ackers have each acknowledged commit, 0 without semi-sync.
 func (c Chain) AcksNeeded() int {
 	if c.Policy.Durability != SemiSync {
 		return 0
@@ -308,10 +308,10 @@ func (c Chain) AcksNeeded() int {
 	return max(c.Acks, 1)
 }
 
-// Alone says that the master may acknowledge what no other server has received.
+// Alone reports whether the master may acknowledge what no other server has received.
 func (c Chain) Alone() bool { return c.Policy.Durability == SemiSync && c.IsAcker(c.Master()) }
 
-// AcksAtMaster is for how many acknowledgements the master is set to wait.
+// AcksAtMaster returns how many acknowledgements the master is set to wait for: 0 with async, or while it commits alone.
 func (c Chain) AcksAtMaster() int {
 	if c.Alone() {
 		return 0
@@ -319,17 +319,16 @@ func (c Chain) AcksAtMaster() int {
 	return c.AcksNeeded()
 }
 
-// NextAcker is the server that will acknowledge for the candidate once that is master: a slave in rotation, if possible
-// in another zone. It is armed ahead of time, so that a promotion need not wait for it. Empty when there is none.
+// NextAcker returns the server that will acknowledge for the candidate once that is master: a slave in rotation, if possible in
+// another zone. It is armed ahead of time, so that a promotion need not wait for it. Empty when there is none.
 func (c Chain) NextAcker() string {
 	candidate, _ := c.At(Candidate)
 	next, _ := c.second(candidate)
 	return next.Name
 }
 
-// SourceOf is the server that the named one should replicate from; empty for the
-// master. Slaves follow the candidate while it is in rotation, else the master,
-// and always the master where the policy wants them to acknowledge or while they do.
+// SourceOf returns the server that the named one should replicate from; empty for the master. Slaves follow the candidate while it
+// is in rotation, else the master, and always the master where the policy wants them to acknowledge or while they do.
 func (c Chain) SourceOf(name string) string {
 	server, ok := c.Server(name)
 	if !ok || server.Seat == Master {
@@ -342,9 +341,8 @@ func (c Chain) SourceOf(name string) string {
 	return c.Master()
 }
 
-// MayAckUnder says whether the named server should offer acknowledgements while
-// it follows source: the committed ackers, and the next acker as long as it does
-// not follow the master itself.
+// MayAckUnder reports whether the named server should have semi-sync on while it replicates from source. That holds for the committed
+// ackers, and for the next acker unless source is the master.
 func (c Chain) MayAckUnder(name, source string) bool {
 	if c.Policy.Durability != SemiSync {
 		return false

@@ -34,10 +34,10 @@ type OutsideChannel struct {
 	Replaced bool `json:"replaced,omitempty"`
 }
 
-// Start is the statement that starts the channel.
+// Start returns the statement that starts the channel.
 func (c Channel) Start() string { return "START REPLICA" + c.forChannel() }
 
-// Remove are the statements that remove the channel.
+// Remove returns the statements that remove the channel.
 func (c Channel) Remove() string {
 	return "STOP REPLICA" + c.forChannel() + "; RESET REPLICA ALL" + c.forChannel()
 }
@@ -54,12 +54,12 @@ func (c Channel) String() string {
 	return "channel " + c.Name + " from " + c.SourceAddr
 }
 
-// replaces says that the channel does the work of another: a person may give it a new name, or a new source.
+// replaces reports whether c is a replacement for other: it has the same name or the same source.
 func (c Channel) replaces(other Channel) bool {
 	return c.Name == other.Name || c.SourceAddr == other.SourceAddr
 }
 
-// dataID changes when a server's data directory is replaced, and its channels with it.
+// dataID identifies the server's data directory. It changes when the data, and the channels with it, are replaced.
 func (f Facts) dataID() string {
 	if f.Clone == nil {
 		return f.UUID
@@ -67,23 +67,24 @@ func (f Facts) dataID() string {
 	return f.UUID + " " + f.Clone.Begun
 }
 
-// ChannelsLeft are the outside channels of earlier masters that no person has removed, and their replacements that do not receive yet.
+// ChannelsLeft returns the outside channels of earlier masters that no person has removed, and their replacements that do not receive yet.
 func (p *Assessment) ChannelsLeft() []OutsideChannel {
 	return slices.DeleteFunc(p.channels(), func(c OutsideChannel) bool { return !p.left(c) })
 }
 
-// ChannelLost says that the channel's server no longer has it, and that no person removed it: the server's data was replaced, or
-// its default channel became its link in the chain.
+// ChannelLost reports whether the channel's server no longer has it, and no person removed it: the server's data was
+// replaced, or its default channel became its link in the chain.
 func (p *Assessment) ChannelLost(c OutsideChannel) bool {
 	s := p.seen[c.Server]
 	return s.up() && s.facts != nil && (s.facts.dataID() != c.Data || c.Name == "" && p.Chain.sourceIndex(s.facts.Link) >= 0)
 }
 
+// left reports whether an outside channel needs an operator: it is at a former master, does not receive yet, or was lost.
 func (p *Assessment) left(c OutsideChannel) bool {
 	return c.Server != p.master.Name || c.Pending || p.ChannelLost(c)
 }
 
-// channels is Chain.Channels brought up to date. It is not nil.
+// channels returns Chain.Channels, updated from the newest facts. It is never nil.
 func (p *Assessment) channels() []OutsideChannel {
 	out := []OutsideChannel{}
 	known := slices.DeleteFunc(slices.Clone(p.Chain.Channels), p.removed)
@@ -107,7 +108,7 @@ func (p *Assessment) channels() []OutsideChannel {
 	return out
 }
 
-// removed says that a person has removed the channel from its server, or the server from the inventory.
+// removed reports whether an operator has removed the channel from its server, or the server from the inventory.
 func (p *Assessment) removed(c OutsideChannel) bool {
 	switch s := p.seen[c.Server]; {
 	case s == nil:

@@ -2,14 +2,13 @@ package topology
 
 import "time"
 
-// coverTimeout is how long an acker must be silent before others make up for it:
-// longer than a freeze, for each change of the set reconnects a replica.
+// coverTimeout is how long an acker must be silent before others compensate for it. It is longer than a short freeze, because each change
+// of the acker set reconnects a replica.
 const coverTimeout = Duration(5 * time.Second)
 
-// cover is what makes up for committed ackers that are silent. They cannot be taken
-// out of the set, for they may be cut off from the watchers alone and acknowledge
-// still. When the master waits for one more acknowledgement than ackers are silent,
-// those that answer hold whatever was acknowledged, and are enough to revoke.
+// cover describes how to compensate for silent ackers. They cannot leave the acker set: they may be cut off from the watchers only,
+// and still acknowledge. If the master waits for one more acknowledgement than there are silent ackers, those that answer hold every
+// acknowledged write, and revoking them is enough.
 type cover struct {
 	// silent are the ackers that do not answer or are stuck: those that answer and are out of rotation are switched off instead.
 	silent []string

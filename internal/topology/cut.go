@@ -2,9 +2,8 @@ package topology
 
 import "time"
 
-// Cut is where the history of earlier epochs ends: what the server that was made
-// master had executed when it was opened. What an earlier epoch holds beyond that is
-// diverged: no server of the chain has it, or it is errant there.
+// Cut marks where the history of earlier epochs ends: the GTIDs that the new master had executed when it became writable. Anything beyond
+// that in an earlier epoch is diverged: no server of the chain has it, or it is errant there.
 type Cut struct {
 	// Epoch is the one that began.
 	Epoch uint64 `json:"epoch"`

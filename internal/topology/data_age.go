@@ -2,11 +2,11 @@ package topology
 
 import "time"
 
-// looksTooOld is the age from which a look at a server says nothing of its lag. Servers are looked at every second.
+// looksTooOld is the age above which a status probe says nothing about a server's lag. Servers are probed every second.
 const looksTooOld = Duration(5 * time.Second)
 
-// DataAge is how much older than the master's the data of the named server is at most, over all links in
-// between. It is not known while a server in between cannot be asked, or its applier does not run.
+// DataAge returns how much older than the master's the data of the named server is at most, over all links in between. It is not
+// known while a server in between cannot be asked, or its applier does not run.
 func (p *Assessment) DataAge(name string) (age Duration, known bool) {
 	for range p.Chain.Servers { // a ring ends, too
 		if name == p.master.Name {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// longestDelay stays below the SOURCE_DELAY by which the adapter parks a stopped applier.
+// longestDelay is the longest delay that the inventory allows. It is below the SOURCE_DELAY with which the adapter parks a stopped
+// applier.
 const longestDelay = Duration(34 * 365 * 24 * time.Hour)
 
 // WithDelay returns the server as a delayed replica, which is never promoted. A delay of 0 changes nothing.
@@ -16,18 +17,19 @@ func (s Server) WithDelay(delay Duration) Server {
 	return s
 }
 
-// validDelay says that the server has no delay, or one that SOURCE_DELAY can hold.
+// validDelay reports whether the server has no delay, or one that SOURCE_DELAY can hold.
 func (s Server) validDelay() bool {
 	return s.Delay >= 0 && s.Delay <= longestDelay && s.Delay.Std()%time.Second == 0
 }
 
-// DelayAstray says that a server with these facts has to be given the delay of the inventory. An acker gets it only when another
-// has taken over, because a failover would wait for it. Setting a delay starts the applier, so an error there comes first.
+// DelayAstray reports whether the server's SOURCE_DELAY must be set to the inventory's. An acker gets it only after another has taken
+// over, because a failover would wait for it. Setting a delay starts the applier, so an applier error is handled first.
 func (c Chain) DelayAstray(s Server, f Facts) bool {
 	return s.Delay > 0 && s.Seat != Master && !c.IsAcker(s.Name) && f.Link != nil && f.Link.Delay != s.Delay && f.Link.SQLError == ""
 }
 
-// delayAstray leaves a stopped applier to replicaAstray, whose plan sets the delay before it starts that.
+// delayAstray matches a replica whose SOURCE_DELAY differs from the inventory's. A stopped applier is left to replicaAstray, whose plan
+// sets the delay before it starts the applier.
 func delayAstray(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
@@ -40,13 +42,13 @@ func delayAstray(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// undelayed is met by a server that the inventory gives no delay, and by the master, which has no link to delay.
+// undelayed is a check that passes for a server without a delay in the inventory, and for the master.
 var undelayed = check{
 	met:   func(s subject) bool { return s.server.Delay == 0 || s.server.Seat == Master },
 	found: func(s subject) string { return s.server.Delay.String() },
 }
 
-// noOwnDelay is met unless the link has a delay that the inventory does not know of.
+// noOwnDelay is a check that fails if the replica has a SOURCE_DELAY and the inventory gives it none.
 var noOwnDelay = check{
 	met:   func(s subject) bool { return s.server.Delay > 0 || s.facts.Link == nil || s.facts.Link.Delay == 0 },
 	found: ofLink(nil, func(l *Link) string { return "SOURCE_DELAY = " + l.Delay.String() }).found,

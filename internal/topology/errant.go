@@ -1,11 +1,10 @@
 package topology
 
-// Errant are the transactions that a server has and the master will never have, or has with another content. The two
-// servers may have been examined one after the other, in either order. Therefore some transactions do not count: those
-// that the master gave itself, which may wait for an acknowledgement; those that the server received over the link that
-// a new master still has; and, at a server of the chain or one with a fresh copy of its data, the GTIDs that are being
-// taken out of use, unless it has given a retired one of its own again. Transactions that were read and changed nothing do not count
-// either.
+// Errant returns the transactions that a server has and the master will never have, or has with another content. The two servers
+// may have been examined one after the other, in either order. Therefore some transactions do not count: those that the master
+// gave itself, which may wait for an acknowledgement; those that the server received over the link that a new master still has;
+// and, at a server of the chain or one with a fresh copy of its data, the GTIDs that are being taken out of use, unless it has
+// given a retired one of its own again. Transactions that were read and changed nothing do not count either.
 func (c Chain) Errant(s Server, facts, master Facts) GTIDSet {
 	errant := c.notImported(facts.Executed.WithoutServer(master.UUID).Minus(master.Held()), master)
 	copied := s.Replaced(facts)
@@ -18,15 +17,14 @@ func (c Chain) Errant(s Server, facts, master Facts) GTIDSet {
 	return errant.Union(facts.Executed.Common(s.Doubt)).Minus(s.Harmless)
 }
 
-// Surplus is what would be errant once the server had executed its relay log, and is not yet.
+// Surplus returns the transactions in the server's relay log that would be errant once executed.
 func (c Chain) Surplus(s Server, facts, master Facts) GTIDSet {
 	drained := facts
 	drained.Executed = facts.Held()
 	return c.Errant(s, drained, master).Minus(facts.Executed)
 }
 
-// Unsaved is the error of saving transactions of which some are nowhere to be had: the
-// rest is saved.
+// Unsaved reports that some errant transactions could not be saved, because no binary log has them. The rest were saved.
 type Unsaved struct {
 	// Set are those that are not saved.
 	Set GTIDSet
@@ -37,18 +35,18 @@ type Unsaved struct {
 // Error implements error.
 func (u *Unsaved) Error() string { return u.Where }
 
-// Replaced says that the server's data became a copy of another's since its rebuild was begun.
+// Replaced reports whether a clone has completed at the server since its rebuild began.
 func (s Server) Replaced(facts Facts) bool {
 	return s.CloneMark != "" && facts.Clone != nil && facts.Clone.State == CloneCompleted && facts.Clone.Begun != s.CloneMark
 }
 
-// GivenAgain are the transactions that a server committed, after its data was replaced, under GTIDs that it had used
-// before. Another server may have the first ones, and their GTIDs are the same.
+// GivenAgain returns the transactions that a rebuilt server committed under GTIDs that it had used before the rebuild. Another server may
+// hold the earlier transactions with the same GTIDs.
 func (c Chain) GivenAgain(f Facts) GTIDSet {
 	return f.Executed.Minus(f.Purged).OfServer(f.UUID).Common(c.Retired)
 }
 
-// notImported leaves out what comes from servers outside that feed the master: like its own, such transactions reach a
+// notImported removes from set the transactions that the master replicates from outside the chain. Like its own, they can reach a
 // replica before the master shows them.
 func (c Chain) notImported(set GTIDSet, master Facts) GTIDSet {
 	if set.Empty() {

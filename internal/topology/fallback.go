@@ -8,10 +8,11 @@ import (
 // A fallback is a replica of an older series than the master. It may stop at any statement that its series does not know, and what
 // it alone has acknowledged could then reach no other server. So it takes no duty that a server of the master's series can take.
 
-// fallbackBars lacks AsMaster: a fallback is the last heir (see drawback), and a person's way back.
+// fallbackBars are the roles denied to a fallback. AsMaster is not among them: a fallback is the last heir (see drawback), and the
+// operator's way back from an upgrade.
 const fallbackBars = AsAcker | AsSource
 
-// olderThanMaster is the check of ReqOlderSeries.
+// olderThanMaster is the check of ReqOlderSeries: it fails for a server of an older MySQL series than the master's.
 var olderThanMaster = check{
 	met: func(s subject) bool { return !olderSeries(s.lasting.version, s.masterVersion()) },
 	found: func(s subject) string {
@@ -22,7 +23,8 @@ var olderThanMaster = check{
 	},
 }
 
-// masterVersion is empty if it is not known. Watchers that started after the master's death go by the journal's bars.
+// masterVersion returns the master's MySQL version, or "" if unknown. Watchers that started after the master's death infer it from the
+// barred roles in the journal.
 func (s subject) masterVersion() string {
 	version := s.fitness.master.version
 	if version != "" || s.server.Seat == Master || s.server.Barred&fallbackBars != fallbackBars {
@@ -31,10 +33,10 @@ func (s subject) masterVersion() string {
 	return s.fitness.newestVersion()
 }
 
-// IsFallback says that the named server runs an older series of MySQL than the master.
+// IsFallback reports whether the named server runs an older series of MySQL than the master.
 func (f *Fitness) IsFallback(name string) bool { return f.Fails(name, ReqOlderSeries) }
 
-// BarredUnder is Barred as it would be with another master.
+// BarredUnder reports whether the named server would be denied one of these roles if master were the master.
 func (f *Fitness) BarredUnder(master, name string, roles Role) bool {
 	return f.barredButForSeries(name, roles) || roles.Has(fallbackBars) && f.Older(name, master)
 }
@@ -43,7 +45,7 @@ func (f *Fitness) barredButForSeries(name string, roles Role) bool {
 	return f.first(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.Requirement != ReqOlderSeries }) != nil
 }
 
-// Promoted is Chain.Promoted, with the fallbacks of the next master in place of the present one's.
+// Promoted is Chain.Promoted, and also works out which servers are fallbacks under the new master.
 func (p *Assessment) Promoted(target string, oldMaster Standing, why string) Chain {
 	chain := p.Chain
 	chain.Servers = slices.Clone(chain.Servers)
@@ -60,8 +62,8 @@ func (p *Assessment) Promoted(target string, oldMaster Standing, why string) Cha
 	return chain.Promoted(target, oldMaster, why)
 }
 
-// FallbackAcker is the server that can acknowledge for this master although its series is older, for when no other can. One that follows
-// the master already is preferred. It is empty if there is none.
+// FallbackAcker returns a server of an older series that can acknowledge for master as a last resort, or "". It prefers one that already
+// replicates from master.
 func (p *Assessment) FallbackAcker(master string, may func(name string) bool) (best string) {
 	source, _ := p.Chain.Server(master)
 	for _, s := range p.Chain.Servers {
@@ -78,13 +80,13 @@ func (p *Assessment) FallbackAcker(master string, may func(name string) bool) (b
 	return best
 }
 
-// spareFallback is FallbackAcker for the present master, beside its present ackers.
+// spareFallback returns a fallback that could be added to the present master's ackers, or "".
 func (p *Assessment) spareFallback() string {
 	return p.FallbackAcker(p.master.Name, func(name string) bool { return !p.Chain.IsAcker(name) && !p.backsOff(RuleAckersLost, name) })
 }
 
-// properSource is Chain.SourceOf, but a fallback whose applier has stopped follows the candidate in any seat. It could not pass on
-// what it alone had received from the master, and with that it could not acknowledge for the next one.
+// properSource is Chain.SourceOf, except that a fallback whose applier has stopped replicates from the candidate, whatever its seat. It
+// could not pass on what it alone received from the master, and then could not acknowledge for the next master.
 func (p *Assessment) properSource(name string) string {
 	candidate, ok := p.Chain.At(Candidate)
 	s := p.seen[name]
@@ -98,7 +100,7 @@ func (p *Assessment) properSource(name string) string {
 	return p.Chain.SourceOf(name)
 }
 
-// GoesBack says that the promotion of target takes the chain back to an older series. It is empty if it does not.
+// GoesBack returns a warning if promoting target takes the chain back to an older MySQL series, and "" otherwise.
 func (f *Fitness) GoesBack(target string) string {
 	if !f.IsFallback(target) {
 		return ""
@@ -106,7 +108,8 @@ func (f *Fitness) GoesBack(target string) string {
 	return fmt.Sprintf("The master goes back to MySQL %s", SeriesOf(f.version(target)))
 }
 
-// WayBackEnded says at which transaction the named fallback has stopped. It is empty while it replicates, and for any other server.
+// WayBackEnded describes the error at which the named fallback's applier has stopped. It is empty while it replicates, and for any other
+// server.
 func (f *Fitness) WayBackEnded(name string) string {
 	if !f.IsFallback(name) {
 		return ""

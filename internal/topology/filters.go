@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// filters are the replication filters that can leave data out: what is left of Partial without the entries that have
-// rows of their own.
+// filters returns the replication filters that can drop data: Partial, without the entries that other requirements cover.
 func (f *Facts) filters() []string {
 	return slices.DeleteFunc(without(f.Partial, f.Unlogged), func(entry string) bool {
 		name, _, _ := strings.Cut(entry, " ")
@@ -15,13 +14,13 @@ func (f *Facts) filters() []string {
 	})
 }
 
-// logFilters are the filters of the binary log that can leave data out.
+// logFilters returns the filters of the binary log that can leave data out.
 func (f *Facts) logFilters() []string {
 	return slices.DeleteFunc(slices.Clone(f.Unlogged), ignoresNoData)
 }
 
-// ignoresNoData says that a filter, given as "name = rule,rule", ignores only schemas in which a server describes itself.
-// The schema mysql is not one of them: it holds the accounts.
+// ignoresNoData reports whether a filter, given as "name = rule,rule", ignores only performance_schema, sys or information_schema. The
+// schema mysql is data: it holds the accounts.
 func ignoresNoData(filter string) bool {
 	name, rules, _ := strings.Cut(filter, " = ")
 	ofTables := name == "replicate_ignore_table" || name == "replicate_wild_ignore_table"

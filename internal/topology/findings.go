@@ -24,7 +24,7 @@ type ServerFindings struct {
 	CommitDelay CommitDelay `json:"commitDelay,omitzero"`
 }
 
-// Findings returns them, and whether the journal lacks any.
+// Findings returns what the journal should record from the newest facts, and whether any of it is new.
 func (p *Assessment) Findings() (_ Findings, news bool) {
 	out := Findings{UnknownAckers: p.unknownAckers(), Outsiders: p.outsiderNames()}
 	for _, e := range p.servers {
@@ -61,7 +61,7 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 		!slices.Equal(out.Outsiders, p.Chain.Outsiders)
 }
 
-// outsiderNames are the replicas outside the inventory, as they were when the master was last seen.
+// outsiderNames returns the replicas outside the inventory, as they were when the master was last seen.
 func (p *Assessment) outsiderNames() []string {
 	if p.seen[p.master.Name].facts == nil {
 		return p.Chain.Outsiders
@@ -74,7 +74,8 @@ func (p *Assessment) outsiderNames() []string {
 	return slices.Compact(names)
 }
 
-// LeftOutside says what a promotion leaves to people, empty for nothing.
+// LeftOutside describes what a promotion leaves to the operator: replicas and channels outside the chain, and known data differences. It
+// is empty if there is nothing.
 func (p *Assessment) LeftOutside() string {
 	text := ""
 	if names := p.outsiderNames(); len(names) > 0 {
@@ -93,8 +94,8 @@ func (p *Assessment) LeftOutside() string {
 	return text
 }
 
-// TLSFor is the least TLS that a new link of the named server has: what its last link had. A server that never had one
-// encrypts if any other does; their files may not exist on its host.
+// TLSFor returns the minimum TLS options for a new replication link of the named server: those of its last link. A server that never had
+// one gets TLS if any other uses it, but not their certificate paths, which may not exist on its host.
 func (c Chain) TLSFor(name string) LinkTLS {
 	if s, _ := c.Server(name); s.LinkTLS.On {
 		return s.LinkTLS

@@ -7,13 +7,14 @@ import (
 	"time"
 )
 
-// Fitness is the table of requirements applied to the servers of a chain. Rules, steps and doctor all ask it.
+// Fitness records which requirements each server of a chain fails. Rules, steps and doctor all query it.
 type Fitness struct {
 	chain   *Chain
 	servers []examined
 	master  lastingFacts
 }
 
+// examined is a server with the requirements that it fails.
 type examined struct {
 	subject
 	unmet []Unmet
@@ -32,7 +33,7 @@ type Unmet struct {
 // String names the requirement and what was found.
 func (u Unmet) String() string { return u.Requirement + ": " + u.Found }
 
-// Chosen says that a person asked for it in the inventory, so it is no fault.
+// Chosen reports whether the operator asked for this in the inventory (promote or delay), so that it is no fault.
 func (u Unmet) Chosen() bool { return u.Requirement == ReqPromote || u.Requirement == ReqDelay }
 
 // Suspicion says that a server may lack rows although it has their GTIDs, or that a comparison proved a difference. It
@@ -45,7 +46,7 @@ type Suspicion struct {
 	Differs     bool      `json:"differs,omitempty"`
 }
 
-// Inherited is the doubt about a server that got data from the suspected one; how says in which way.
+// Inherited returns the doubt for a server that got its data from the doubted one. how describes the way, such as replication.
 func (s *Suspicion) Inherited(how string) *Suspicion {
 	if s == nil {
 		return nil
@@ -53,10 +54,10 @@ func (s *Suspicion) Inherited(how string) *Suspicion {
 	return &Suspicion{Requirement: s.Requirement, Why: how + ", which may lack rows"}
 }
 
-// noFacts stands for a server that was not seen. It fails only what the journal knows.
+// noFacts is the placeholder for a server that was never probed. Such a server fails only requirements that the journal decides.
 var noFacts = &Facts{}
 
-// Fitness judges the servers by these facts, which are by name.
+// Fitness checks the chain's servers against the requirements. facts is keyed by server name.
 func (c Chain) Fitness(facts map[string]Facts) *Fitness {
 	return newFitness(&c, func(name string) (_ *Facts, lasting lastingFacts) {
 		if f, known := facts[name]; known {
@@ -104,12 +105,13 @@ func (e *examined) failing(r *Requirement) Unmet {
 	return u
 }
 
-// MendAt is Mend with the names filled in.
+// MendAt returns the fix advice, Mend, with the product and server names filled in.
 func (r Requirement) MendAt(product, server string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(r.Mend, " SERVER", " "+server), "PRODUCT", product)
 }
 
-// suspicion follows the server's links upwards, for at most so many hops. The master's data is the chain's by definition.
+// suspicion returns why the server may lack rows, or nil. It follows the replication links upstream for at most hops. The master's data is
+// right by definition.
 func (f *Fitness) suspicion(e *examined, hops int) *Suspicion {
 	switch {
 	case e.server.Seat == Master || hops == 0:
@@ -140,8 +142,8 @@ func (f *Fitness) suspicion(e *examined, hops int) *Suspicion {
 	return nil
 }
 
-// joinsWithBurned says that a server is seen for the first time, and replicated GTIDs that are empty transactions in the
-// chain. One that was just restored has them from the backup, in no binary log.
+// joinsWithBurned reports whether a new server has replicated GTIDs that the chain burned, and so may have their rows. A server that was
+// just restored does not count: it has them from the backup, in no binary log.
 func (e *examined) joinsWithBurned() bool {
 	if e.server.UUID != "" || e.server.Standing != Out {
 		return false
@@ -150,6 +152,7 @@ func (e *examined) joinsWithBurned() bool {
 	return !burned.Empty() && (e.facts.Link != nil || !e.facts.Purged.Contains(burned))
 }
 
+// skips returns the failed requirement that makes the server drop rows in that place, or nil.
 func (e *examined) skips(where Skipping) *Requirement {
 	for i := range Requirements {
 		if r := &Requirements[i]; r.Skips == where && !r.check.met(e.subject) {
@@ -159,7 +162,7 @@ func (e *examined) skips(where Skipping) *Requirement {
 	return nil
 }
 
-// sourceOf is the server of the chain that the link leads to, nil for none.
+// sourceOf returns the server of the chain that a replica with these facts replicates from, or nil.
 func (f *Fitness) sourceOf(facts *Facts) *examined {
 	if i := f.chain.sourceIndex(facts.Link); i >= 0 {
 		return &f.servers[i]
@@ -176,7 +179,7 @@ func (f *Fitness) of(name string) *examined {
 	return nil
 }
 
-// Check tests one row at the named server, also a row without roles. known is false when the facts do not tell.
+// Check tests one requirement at the named server, even one that bars no role. known is false if the facts cannot decide it.
 func (f *Fitness) Check(r Requirement, name string) (found string, met, known bool) {
 	e := f.of(name)
 	if e == nil || r.check.met == nil {
@@ -185,7 +188,7 @@ func (f *Fitness) Check(r Requirement, name string) (found string, met, known bo
 	return r.check.found(e.subject), r.check.met(e.subject), true
 }
 
-// Unmet are the requirements with roles that the named server fails.
+// Unmet returns the requirements with roles that the named server fails.
 func (f *Fitness) Unmet(name string) []Unmet {
 	if e := f.of(name); e != nil {
 		return e.unmet
@@ -201,41 +204,41 @@ func (f *Fitness) first(name string, fits func(Unmet) bool) *Unmet {
 	return nil
 }
 
-// Barred is why the named server may not have one of these roles, nil when it may have them all.
+// Barred returns the failed requirement that denies the named server one of these roles, or nil.
 func (f *Fitness) Barred(name string, roles Role) *Unmet {
 	return f.first(name, func(u Unmet) bool { return u.Bars.Has(roles) })
 }
 
-// Unable is Barred without what may be overlooked as a last resort.
+// Unable is Barred for strict requirements only: those that are not waived even as a last resort.
 func (f *Fitness) Unable(name string, roles Role) *Unmet {
 	return f.first(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.row.Strict })
 }
 
-// Offers says whether the named server should offer acknowledgements while it follows source. One that is unable is not
-// armed; if it is already, another takes over first.
+// Offers reports whether the named server should have semi-sync on while it replicates from source. A server that is unable to be
+// an acker is not armed; if it is armed already, another takes over first.
 func (f *Fitness) Offers(name, source string) bool {
 	return f.chain.MayAckUnder(name, source) && (f.Unable(name, AsAcker) == nil || f.of(name).facts.ReplicaSemiSync)
 }
 
-// Fails says whether the named server fails the named requirement.
+// Fails reports whether the named server fails the named requirement.
 func (f *Fitness) Fails(name, requirement string) bool { return f.failed(name, requirement) != nil }
 
 func (f *Fitness) failed(name, requirement string) *Unmet {
 	return f.first(name, func(u Unmet) bool { return u.Requirement == requirement })
 }
 
-// weak is why the product is not protected while the named server has one of these roles.
+// weak returns the failed requirement that leaves the product unprotected while the named server has one of these roles, or nil.
 func (f *Fitness) weak(name string, roles Role) *Unmet {
 	return f.first(name, func(u Unmet) bool { return (u.Bars | u.Weakens).Has(roles) && !u.Chosen() })
 }
 
-// Skipping is the requirement by which the named server leaves rows out of its data or its binary log, nil for none.
+// Skipping returns the requirement by which the named server leaves rows out of its data or its binary log, nil for none.
 func (f *Fitness) Skipping(name string) *Unmet {
 	return f.first(name, func(u Unmet) bool { return u.row.Skips == InApplier || u.row.Skips == InBinaryLog })
 }
 
-// Untrusted is why no transaction may be taken from the named server, not even once for a failover: it may have GTIDs
-// without their rows, or does not log them. A delay is no reason.
+// Untrusted returns why no transaction may be fetched from the named server, even in a failover, or nil. It may have GTIDs without their
+// rows, or not log them. A delay is no reason.
 func (f *Fitness) Untrusted(name string) *Unmet {
 	return f.first(name, func(u Unmet) bool { return u.Bars&inChain == inChain && !u.Chosen() })
 }

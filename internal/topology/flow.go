@@ -12,20 +12,20 @@ type CommitDelay struct {
 	Count  int `json:"count,omitempty"`
 }
 
-// throttleMark are the last two digits of every delay that failoverd sets. Any leader knows a throttle by them, whoever
-// set it and whenever the statement arrived, and does not take it for a person's setting.
+// throttleMark is the last two digits, in microseconds, of every commit delay that failoverd sets. Any leader recognises a throttle by it,
+// whichever leader set it and whenever, and does not mistake it for an operator's setting.
 const throttleMark = 37
 
 // LongestThrottle bounds the delay of a commit. It is well below every timeout that judges a master.
 const LongestThrottle = 500 * time.Millisecond
 
-// Throttled is the setting that delays commits by about so long, and no less than a person has set.
+// Throttled returns the setting that delays commits by about so long, and no less than an operator has set.
 func (d CommitDelay) Throttled(by time.Duration) CommitDelay {
 	micros := min(max(int(min(by, LongestThrottle).Microseconds()), d.Micros), int(time.Second.Microseconds())-100)
 	return CommitDelay{Micros: micros/100*100 + throttleMark}
 }
 
-// Throttle is by how much failoverd delays commits with this setting, 0 when it is a person's.
+// Throttle is by how much failoverd delays commits with this setting, 0 when it is an operator's.
 func (d CommitDelay) Throttle() time.Duration {
 	if d.Micros%100 != throttleMark {
 		return 0
@@ -33,7 +33,7 @@ func (d CommitDelay) Throttle() time.Duration {
 	return time.Duration(d.Micros) * time.Microsecond
 }
 
-// ThrottleWatch follows a master's commit delay for somebody who hears no leader.
+// ThrottleWatch tracks a master's commit delay, to detect a throttle that was left behind while no leader can be reached.
 type ThrottleWatch struct {
 	// Own is the latest setting that was no throttle.
 	Own CommitDelay
@@ -42,10 +42,11 @@ type ThrottleWatch struct {
 	since time.Time
 }
 
-// abandonedAfter is longer than an election takes. A leader that only the observer cannot hear changes its throttle sooner.
+// abandonedAfter is how long a throttle may stay unchanged before it counts as abandoned. It is longer than an election. A leader that
+// only the observer cannot reach changes its throttle sooner.
 const abandonedAfter = 5 * time.Second
 
-// Abandoned takes the present setting, and says whether it is a throttle that nobody controls any more.
+// Abandoned records the present commit delay, and reports whether it is a throttle that no leader controls any more.
 func (w *ThrottleWatch) Abandoned(setting CommitDelay, now time.Time) bool {
 	if setting != w.last {
 		w.last, w.since = setting, now
@@ -57,8 +58,8 @@ func (w *ThrottleWatch) Abandoned(setting CommitDelay, now time.Time) bool {
 	return now.Sub(w.since) >= abandonedAfter
 }
 
-// Paced is the candidate that flow control holds within MaxApplyLag, with its facts and their age. The facts are nil
-// when slower commits would be of no use, or failoverd is not to act.
+// Paced returns the facts, and their age, of the candidate that flow control keeps within MaxApplyLag. They are nil if slower
+// commits would not help, or failoverd may not act.
 func (p *Assessment) Paced() (*Facts, Duration) {
 	candidate, _ := p.Chain.At(Candidate)
 	s, mf := p.seen[candidate.Name], p.masterFacts()
@@ -71,9 +72,9 @@ func (p *Assessment) Paced() (*Facts, Duration) {
 	return nil, 0
 }
 
-// Flow finds the commit delay that holds a candidate within a lag. Clients wait for their commits, so the master's rate
-// falls as the delay grows, by a factor that depends on how many there are. Flow therefore scales the delay by the ratio
-// of the master's rate to the one that it should have.
+// Flow is the flow controller: it computes the master's commit delay that keeps the candidate's lag within a limit. The master's rate
+// falls as the delay grows, by a factor that depends on the number of clients. Flow therefore scales the delay by the ratio of the actual
+// rate to the wanted one.
 type Flow struct {
 	// Delay is what the master should have now, 0 for none.
 	Delay time.Duration
@@ -100,7 +101,7 @@ const (
 	flowHorizon = 2 * time.Second
 )
 
-// Heed takes a look at the candidate, and when that was. It aims at half of the limit, which leaves room for bursts.
+// Heed updates Delay from a probe of the candidate, taken at that time. It aims at half of the lag limit, which leaves room for bursts.
 func (f *Flow) Heed(candidate *Facts, at time.Time, limit time.Duration) {
 	now := flowSample{at, candidate.Held().Count(), candidate.Executed.Count()}
 	if len(f.samples) == 0 || now.executed < f.samples[0].executed {
@@ -108,7 +109,7 @@ func (f *Flow) Heed(candidate *Facts, at time.Time, limit time.Duration) {
 		return
 	}
 	last := f.samples[len(f.samples)-1]
-	if at.Sub(last.at) < flowWindow/8 { // the same look again
+	if at.Sub(last.at) < flowWindow/8 { // the same probe again
 		return
 	}
 	pending := now.received - now.executed
@@ -135,7 +136,7 @@ func (f *Flow) Heed(candidate *Facts, at time.Time, limit time.Duration) {
 	if lag < aim/8 { // a candidate that waits for work could do more than it does
 		wanted = max(wanted, 1.5*executed)
 	}
-	// Each look shows the effect of the last changes only in part, so it makes up for a part of the difference.
+	// Each probe shows the effect of the last changes only in part, so it makes up for a part of the difference.
 	factor := math.Pow(min(max(received/wanted, 0.25), 4), min(at.Sub(last.at).Seconds()/window, 1))
 	f.Delay = min(max(time.Duration(float64(f.Delay+flowUnit)*factor)-flowUnit, 0), LongestThrottle)
 }

@@ -6,20 +6,19 @@ import (
 	"strings"
 )
 
-// Replacement is an order to replace all data of one server by a copy of another's,
-// with what is known when it is given. Every such order passes its Objections, whichever
-// rule or person asked for it, when it is planned and again just before the data goes.
+// Replacement is a request to replace all data of one server by a clone or a backup, with the facts known at that time. Every such
+// request, from a rule or an operator, is checked by Objections when it is planned and again just before the data is erased.
 type Replacement struct {
 	Chain          Chain
 	Target, Source string
-	// Stored says that a copy in an object store takes the place of the source, Begun that it is half in the target.
+	// Stored says that a backup takes the place of the source, Begun that it is half in the target.
 	Stored, Begun bool
 	// Facts are those of every server that answers, by name.
 	Facts map[string]Facts
 	// Saved is what the store has of the target's errant transactions, or will have before
 	// its data goes.
 	Saved GTIDSet
-	// Lag is how many transactions a replica may still lack: looks that were taken one
+	// Lag is how many transactions a replica may still lack: probes that were taken one
 	// after the other differ by what was committed between them.
 	Lag int64
 	// Agreed says that a person was told what is at stake and goes on; Lost are the
@@ -36,12 +35,12 @@ type Objection struct {
 	Ask bool
 	// Lost are the transactions that would be gone for good.
 	Lost GTIDSet
-	// Store says that a copy from an object store does not have this fault.
+	// Store says that a backup does not have this fault.
 	Store bool
 }
 
-// Objections are all reasons against the order, those of the master first; none when
-// it may go on. No transaction gets rarer by an order without objections.
+// Objections returns all reasons against replacing the data, those about the master first. If there are none, no transaction ends up with
+// fewer copies.
 func (r Replacement) Objections() []Objection {
 	if r.Stored {
 		return r.stored()
@@ -55,17 +54,19 @@ func (r Replacement) Objections() []Objection {
 	})
 }
 
+// never returns an objection that no operator can override.
 func never(format string, args ...any) Objection {
 	return Objection{Text: fmt.Sprintf(format, args...)}
 }
 
+// ask returns an objection that an operator may override.
 func ask(format string, args ...any) Objection {
 	return Objection{Text: fmt.Sprintf(format, args...), Ask: true}
 }
 
-// Owed is what the master must hold to be a measure for others: what is below the mark,
-// what it was opened with, and, when it has another UUID than it had, what others have of the old one. Only it gave
-// those transactions, and a server gets a new UUID with a new data directory.
+// Owed returns the GTIDs that the master must have before other servers are compared with it: the high-water mark, what it had
+// at its promotion and, if its UUID has changed, what others hold of its old UUID. Only it created those, and a new UUID means a new data
+// directory.
 func (c Chain) Owed(facts map[string]Facts) GTIDSet {
 	master, _ := c.At(Master)
 	owed := c.known()
@@ -80,11 +81,11 @@ func (c Chain) Owed(facts map[string]Facts) GTIDSet {
 	return owed
 }
 
-// known is what the journal says that the master has.
+// known returns the GTIDs that the master has according to the journal.
 func (c Chain) known() GTIDSet { return c.Mark().Union(c.Opened) }
 
-// HasNothing says that a server holds no transaction of the chain: its data directory is new.
-// What it wrote there itself, as a script does that makes accounts, the others may have copied.
+// HasNothing reports whether a server holds no transaction of the chain, because its data directory is new. Its own transactions, such as
+// a script's CREATE USER, do not count: the others may have copied them.
 func (c Chain) HasNothing(name string, f Facts) bool {
 	known, held := c.known(), f.Held()
 	if s, _ := c.Server(name); s.UUID != "" && s.UUID != f.UUID {
@@ -93,14 +94,14 @@ func (c Chain) HasNothing(name string, f Facts) bool {
 	return !known.Empty() && held.Common(known).Empty()
 }
 
-// Emptied says that a server of the chain was started on a new data directory. The journal keeps its old UUID until it
-// has the chain's data again.
+// Emptied reports whether a server of the chain was started on a new data directory. The journal keeps its old UUID until it has
+// the chain's data again.
 func (c Chain) Emptied(s Server, f Facts) bool {
 	return s.UUID != "" && s.UUID != f.UUID && f.Held().WithoutServer(f.UUID).Empty() && !s.Replaced(f)
 }
 
-// Mark is what the master and every source of a copy must have. It is empty where the policy accepts loss, because there
-// a promotion may have lost some of it.
+// Mark returns the high-water mark that the master and every clone donor must have. It is empty with async durability, where a promotion
+// may have lost part of it.
 func (c Chain) Mark() GTIDSet {
 	if c.Policy.Durability != SemiSync {
 		return GTIDSet{}
@@ -108,7 +109,8 @@ func (c Chain) Mark() GTIDSet {
 	return c.HighWater
 }
 
-// master: a master that lacks what the chain had committed cannot show that others are errant.
+// master objects unless the master answers and has all that the chain committed. Otherwise it cannot show that others are
+// errant.
 func (r Replacement) master() []Objection {
 	name := r.Chain.Master()
 	facts, answers := r.Facts[name]
@@ -128,9 +130,8 @@ func (r Replacement) master() []Objection {
 	return nil
 }
 
-// Needed is what the source must have executed: what is below the high-water mark, and
-// everything that the target and the master hold. What the master has not committed yet it
-// sends again.
+// Needed returns the GTIDs that the donor must have executed: the high-water mark, and all that both the target and the master hold. The
+// master resends what it has not committed yet.
 func (r Replacement) Needed() GTIDSet {
 	if r.gone() {
 		return r.Chain.Mark()
@@ -138,8 +139,7 @@ func (r Replacement) Needed() GTIDSet {
 	return r.Chain.Mark().Union(r.Facts[r.Target].Held().Common(r.Facts[r.Chain.Master()].Executed))
 }
 
-// alone are the transactions that the target holds and the chain does not: executed, or
-// received and never to be applied.
+// alone returns the transactions that the target holds and the chain does not: executed, or received and impossible to apply.
 func (r Replacement) alone() GTIDSet {
 	facts, master := r.Facts[r.Target], r.Facts[r.Chain.Master()]
 	errant := r.errant(r.Target)
@@ -154,7 +154,7 @@ func (r Replacement) errant(name string) GTIDSet {
 	return r.Chain.Errant(server, r.Facts[name], r.Facts[r.Chain.Master()])
 }
 
-// gone says that what the target held is lost already, whatever its GTID set says.
+// gone reports whether an unfinished clone has already erased the target's data, whatever its GTID set says.
 func (r Replacement) gone() bool {
 	clone := r.Facts[r.Target].Clone
 	return clone != nil && clone.Emptied
@@ -193,7 +193,7 @@ func (r Replacement) source() []Objection {
 	return out
 }
 
-// target: what only it holds must be kept elsewhere.
+// target objects if data that only the target has would be lost.
 func (r Replacement) target() []Objection {
 	var out []Objection
 	theirs, answers := r.Facts[r.Target]
@@ -227,7 +227,8 @@ func (r Replacement) target() []Objection {
 	return out
 }
 
-// copies: one server at a time, and two others that hold what it has of the chain meanwhile.
+// copies objects unless this is the only rebuild under way, and two other servers hold the target's share of the chain's
+// data.
 func (r Replacement) copies() []Objection {
 	if target, _ := r.Chain.Server(r.Target); r.gone() || target.Replaced(r.Facts[r.Target]) {
 		return nil // there is nothing more to lose at it, and others may wait for it to come back
@@ -260,9 +261,8 @@ func (r Replacement) copies() []Objection {
 	return out
 }
 
-// hasToo says that the server is a copy to rely on of what goes: it is in rotation, or out
-// of it for what it holds beyond the chain's. The latter is known only of a chain that has
-// a measure: else it may be the master that lacks something.
+// hasToo reports whether s is a reliable holder of the transactions that the rebuild erases. It must be in rotation, or quarantined for
+// extra transactions. The latter counts only if the journal knows the master's GTIDs: otherwise the master may be what lacks some.
 func (r Replacement) hasToo(s Server, facts Facts, goes GTIDSet) bool {
 	if s.Name == r.Chain.Master() {
 		return true
@@ -278,8 +278,7 @@ func (r Replacement) hasToo(s Server, facts Facts, goes GTIDSet) bool {
 	return goes.Minus(facts.Held()).Count() <= lag
 }
 
-// losesData says that a copy of another's takes the place of the server's data, or took it
-// and did not come to its end.
+// losesData reports whether a clone is replacing the server's data, or erased it and did not complete.
 func (f Facts) losesData() bool {
 	return f.Clone != nil && (f.Clone.Emptied || f.Clone.State == CloneInProgress)
 }

@@ -125,7 +125,7 @@ func isUUID(s string) bool {
 	return true
 }
 
-// isGTIDTag follows the manual: a letter or underscore, then up to 31 letters, digits or underscores.
+// isGTIDTag reports whether its argument is a valid GTID tag: a letter or underscore, then up to 31 letters, digits or underscores.
 func isGTIDTag(s string) bool {
 	if s == "" || len(s) > 32 || (s[0] >= '0' && s[0] <= '9') {
 		return false
@@ -139,7 +139,7 @@ func isGTIDTag(s string) bool {
 	return true
 }
 
-// gtidSetOf takes over lines in any order, also several of one origin.
+// gtidSetOf builds a set from lines in any order, also several of one origin. It takes ownership of lines.
 func gtidSetOf(lines []gtidLine) GTIDSet {
 	slices.SortFunc(lines, func(a, b gtidLine) int { return strings.Compare(a.origin, b.origin) })
 	out := lines[:0]
@@ -156,7 +156,7 @@ func gtidSetOf(lines []gtidLine) GTIDSet {
 	return GTIDSet{out}
 }
 
-// joinSpans works in place.
+// joinSpans merges overlapping and adjacent spans, in place.
 func joinSpans(runs []gtidSpan) []gtidSpan {
 	slices.SortFunc(runs, func(a, b gtidSpan) int { return cmp.Compare(a.first, b.first) })
 	out := runs[:0]
@@ -203,13 +203,13 @@ func (s *GTIDSet) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Empty says whether the set has no transaction.
+// Empty reports whether the set has no transaction.
 func (s GTIDSet) Empty() bool { return len(s.lines) == 0 }
 
 // IsZero lets encoders leave out an empty set.
 func (s GTIDSet) IsZero() bool { return s.Empty() }
 
-// Count is the number of transactions in the set.
+// Count returns the number of transactions in the set.
 func (s GTIDSet) Count() int64 {
 	var n int64
 	for _, line := range s.lines {
@@ -235,7 +235,7 @@ func (s GTIDSet) Each() iter.Seq[string] {
 	}
 }
 
-// Last is the highest transaction number of one origin, 0 when there is none.
+// Last returns the highest transaction number of one origin, 0 when there is none.
 func (s GTIDSet) Last(origin string) int64 {
 	runs := s.runs(origin)
 	if len(runs) == 0 {
@@ -253,7 +253,7 @@ func (s GTIDSet) runs(origin string) []gtidSpan {
 	return nil
 }
 
-// Contains says whether every transaction of other is in s.
+// Contains reports whether every transaction of other is in s.
 func (s GTIDSet) Contains(other GTIDSet) bool {
 	for _, line := range other.lines {
 		have := s.runs(line.origin)
@@ -270,7 +270,7 @@ func (s GTIDSet) Contains(other GTIDSet) bool {
 	return true
 }
 
-// Equal says whether both hold the same transactions.
+// Equal reports whether both hold the same transactions.
 func (s GTIDSet) Equal(other GTIDSet) bool { return s.Contains(other) && other.Contains(s) }
 
 // Union returns the transactions of either set.

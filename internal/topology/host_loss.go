@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// HostLoss is a failure that has not happened.
+// HostLoss describes a hypothetical host failure, for the readiness check.
 type HostLoss struct {
 	// Servers stop answering, and Watchers stop reporting.
 	Servers, Watchers []string
@@ -76,13 +76,13 @@ func (p *Assessment) replicaAfter(loss HostLoss, name string, f *Facts) *Facts {
 	return &facts
 }
 
-// AcksLeft is how many ackers acknowledge for the master without these servers.
+// AcksLeft returns how many ackers would still acknowledge after the loss of these servers.
 func (p *Assessment) AcksLeft(lost []string) int {
 	return len(p.Counted(without(p.Chain.Ackers, lost), nil))
 }
 
-// ReceiveTime is about how long the named replica needs to receive what the master has committed, as over a slow line. It acknowledges
-// no commit before that. It receives at least as fast as it executes.
+// ReceiveTime estimates how long the named replica needs to receive what the master has committed, as over a slow network. It acknowledges
+// nothing before that. It is assumed to receive at least as fast as it executes.
 func (p *Assessment) ReceiveTime(name string) Duration {
 	s, m := p.seen[name], p.seen[p.master.Name]
 	if !s.up() || s == m || s.facts == nil || m.facts == nil {
@@ -96,7 +96,7 @@ func (p *Assessment) ReceiveTime(name string) Duration {
 	return Duration(min((missing-between)/float64(max(s.facts.Rate, 1)), unheard.Seconds()) * float64(time.Second))
 }
 
-// queueTime is about how long the named acker needs for the commits that wait at the master, as when all lines are slow.
+// queueTime estimates how long the named acker needs to receive the commits that wait at the master, as when the whole network is slow.
 func (p *Assessment) queueTime(name string) Duration {
 	acker, master := p.seen[name].facts, p.masterFacts()
 	if master == nil || acker.Rate == 0 || master.Source.Waiting <= 1+acker.Rate/4 {
@@ -105,7 +105,7 @@ func (p *Assessment) queueTime(name string) Duration {
 	return Duration(time.Duration(master.Source.Waiting) * time.Second / time.Duration(acker.Rate))
 }
 
-// AckTime is how long commits would wait for the ackers that are left without these servers. There must be enough: see AcksLeft.
+// AckTime returns how long commits would wait for the ackers that are left without these servers. There must be enough: see AcksLeft.
 func (p *Assessment) AckTime(lost []string) Duration {
 	times := []Duration{0}
 	for _, acker := range p.Counted(without(p.Chain.Ackers, lost), nil) {
@@ -115,8 +115,8 @@ func (p *Assessment) AckTime(lost []string) Duration {
 	return times[p.Chain.AcksAtMaster()]
 }
 
-// RevokeTime is how long it may take to stop the receivers of a master that has been silent for so long. After replica_net_timeout
-// a receiver connects again, and STOP REPLICA waits until that attempt has timed out too.
+// RevokeTime returns how long it may take to stop the receivers of a master that has been silent for so long. After
+// replica_net_timeout a receiver connects again, and STOP REPLICA waits until that attempt has timed out too.
 func (p *Assessment) RevokeTime(silent Duration) (longest Duration) {
 	for _, s := range p.directReplicas() {
 		if !s.up() || s.facts == nil {
@@ -130,7 +130,7 @@ func (p *Assessment) RevokeTime(silent Duration) (longest Duration) {
 	return longest
 }
 
-// Horizons are the times after the loss of a server at which the rules can come to another verdict, the earliest first.
+// Horizons returns the times after a server's loss at which the verdict can change, earliest first.
 func (p *Assessment) Horizons(server string) []Duration {
 	policy := p.Chain.Policy
 	if server == p.master.Name {

@@ -42,7 +42,7 @@ type Verdict struct {
 	Errant GTIDSet `json:"errant,omitzero"`
 }
 
-// Row is the rule that made the verdict, zero for one that this release does not know.
+// Row returns the rule that gave the verdict, or the zero Rule if this release does not know it.
 func (v Verdict) Row() Rule {
 	for _, rule := range Rules {
 		if rule.Name == v.Rule {
@@ -52,7 +52,7 @@ func (v Verdict) Row() Rule {
 	return Rule{}
 }
 
-// Advice is what a person does about the verdict, empty when there is nothing to do.
+// Advice returns what an operator does about the verdict, empty when there is nothing to do.
 func (v Verdict) Advice(product string) string {
 	return strings.NewReplacer("PRODUCT", product, "SERVER", cmp.Or(v.Server, "SERVER"), "`", `"`).Replace(v.Row().Do)
 }
@@ -74,7 +74,7 @@ type Rule struct {
 	when func(p *Assessment) (found, bool)
 }
 
-// Severity says how soon a person must hear of a verdict.
+// Severity says how soon an operator must hear of a verdict.
 type Severity int
 
 // The severities.
@@ -83,12 +83,12 @@ const (
 	Critical                 // writes have stopped or are at risk
 )
 
-// WritesAtRisk says that the verdict's repair cannot wait for another plan: commits wait, or go where they should not.
+// WritesAtRisk reports whether the verdict's repair cannot wait for another plan: commits wait, or go where they should not.
 func (p *Assessment) WritesAtRisk(v Verdict) bool {
 	return v.Row().Severity == Critical || v.Action == Fence || v.Rule == RuleAckersLost || v.Rule == RuleLoginsBlocked || p.Stalled() > 0
 }
 
-// found is what a rule's condition says when it holds.
+// found is the result of a rule's condition when it holds: the server concerned, and the reason.
 type found struct {
 	server string
 	why    string
@@ -109,8 +109,7 @@ func (p *Assessment) Judge() Verdict {
 	panic("topology: the last rule did not fit")
 }
 
-// Alerts are the rules that ask a person for something, as far as they fit. The verdict
-// is one of them at most: what it is about may hide another question.
+// Alerts returns the verdicts of all alert rules that match. Judge returns one at most, which may hide another problem.
 func (p *Assessment) Alerts() []Verdict {
 	var out []Verdict
 	for _, rule := range Rules {
@@ -128,7 +127,7 @@ func (r Rule) verdict(f found) Verdict {
 	return Verdict{Rule: r.Name, Action: r.Action, Server: f.server, Why: f.why, Cause: f.cause, Errant: f.errant}
 }
 
-// Fit is one row of an explanation.
+// Fit is the result of evaluating one rule, as Explain lists it.
 type Fit struct {
 	Rule   RuleName `json:"rule"`
 	Action Action   `json:"action"`

@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// last says that the server acknowledges for the master and that without it commits
-// would wait: it keeps that right until another has taken over, errant or not. Of several
-// out of rotation as many keep it as are needed.
+// last reports whether commits would wait without this server's acknowledgements. It then stays an acker, errant or not, until
+// another has taken over. Of several out of rotation, only as many stay as are needed.
 func (p *Assessment) last(name string) bool {
 	if p.Chain.Policy.Durability != SemiSync || p.Chain.Alone() || !p.acknowledges(name) {
 		return false
@@ -25,13 +24,13 @@ func (p *Assessment) last(name string) bool {
 	return missing > 0
 }
 
-// acknowledges says so of a committed acker, in rotation or not.
+// acknowledges reports whether the server is a committed acker, in rotation or not, that receives from the master with semi-sync on.
 func (p *Assessment) acknowledges(name string) bool {
 	s := p.seen[name]
 	return p.Chain.IsAcker(name) && p.receives(s) && s.facts.ReplicaSemiSync
 }
 
-// outsiders are how many acknowledge out of rotation, because no other server can.
+// outsiders counts the servers that acknowledge although they are out of rotation, because no other server can.
 func (p *Assessment) outsiders() int {
 	n := 0
 	for _, s := range p.Chain.Servers {
@@ -42,13 +41,12 @@ func (p *Assessment) outsiders() int {
 	return n
 }
 
-// Last says that commits at the master would wait without this server's acknowledgements.
+// Last reports whether commits at the master would wait without this server's acknowledgements.
 func (p *Assessment) Last(name string) bool { return p.last(name) }
 
-// lastResort is a quarantined server that could acknowledge while no server in rotation can. Without it, commits would
-// wait for the end of its rebuild, and a copy of the master waits for the commits. A server that receives from the
-// master is preferred to one that has to be attached first. Empty when there is none, and at a master that lacks what it
-// had committed: two servers without that data would continue together.
+// lastResort returns a quarantined server that can acknowledge when no server in rotation can, or "". Otherwise commits would wait
+// for its rebuild, and its clone for the commits. It prefers one that already receives from the master. It returns "" if the master has
+// lost commits: two servers without that data would continue together.
 func (p *Assessment) lastResort() string {
 	if p.measure() == nil {
 		return ""
@@ -66,7 +64,8 @@ func (p *Assessment) lastResort() string {
 	return best
 }
 
-// uselessAcker says that the server is no help even as a last resort. An emptied one is, unless it is about to be cloned.
+// uselessAcker reports whether the server cannot acknowledge even as a last resort. An emptied server can, unless it is about to be
+// cloned.
 func (p *Assessment) uselessAcker(name string) bool {
 	return p.first(name, func(u Unmet) bool {
 		if u.Requirement == ReqHasData {
@@ -76,8 +75,8 @@ func (p *Assessment) uselessAcker(name string) bool {
 	}) != nil
 }
 
-// barredAcker is a server in rotation that fails a requirement and can acknowledge all the same. Writes that go on
-// unprotected are better than none.
+// barredAcker returns a server in rotation that fails a requirement but can still acknowledge, or "". Unprotected writes are better than
+// none.
 func (p *Assessment) barredAcker() string {
 	if fallback := p.spareFallback(); fallback != "" { // it lacks no rows
 		return fallback
@@ -90,8 +89,8 @@ func (p *Assessment) barredAcker() string {
 	return ""
 }
 
-// lateAcker is a replica that could acknowledge, but for what it has missed: its replication was stopped, or its source is a replica
-// that lagged and is lost. It does not catch up as it is.
+// lateAcker returns a replica that could acknowledge once it has caught up, or "". It cannot catch up by itself: its replication was
+// stopped, or its source lagged and is lost.
 func (p *Assessment) lateAcker() string {
 	mf := p.masterFacts()
 	for _, s := range p.Chain.Servers {
@@ -109,9 +108,8 @@ func (p *Assessment) lateAcker() string {
 	return ""
 }
 
-// attachable says that a server in quarantine can be made to receive from the master,
-// as one cannot whose old link ended with its rebuild or with a failover that was given up.
-// MySQL refuses a replica that holds more of the source's own transactions than the source.
+// attachable reports whether a quarantined server can be made to replicate from the master, as after its link ended with a rebuild or an
+// aborted failover. MySQL refuses a replica that has more of the source's own transactions than the source.
 func (p *Assessment) attachable(s *seen) bool {
 	mf := p.masterFacts()
 	if mf == nil || !s.up() || s.facts == nil || s.facts.Open() || s.facts.losesData() || p.behind(s) || s.stuck() > 0 {
@@ -121,8 +119,8 @@ func (p *Assessment) attachable(s *seen) bool {
 	return held.Contains(mf.Purged) && mf.Executed.Contains(held.OfServer(mf.UUID))
 }
 
-// HoldsUp says why the server's data must not be replaced now: commits would wait for
-// the copy, and a copy of the master for the commits. Empty when it may.
+// HoldsUp returns why the server must not be rebuilt now, or "": it is the last acker, so commits would wait for the clone, and
+// the clone for them.
 func (p *Assessment) HoldsUp(name string) string {
 	if !p.last(name) || p.cloned(name) {
 		return ""

@@ -2,9 +2,8 @@ package topology
 
 import "slices"
 
-// lastHeir is the heir that is promoted when no promotion is possible without a server that is out of rotation. That
-// server is promoted itself, or the heir is fed from it. What only it has becomes the chain's. A regular heir that is
-// away is waited for first.
+// lastHeir returns the server to promote when a promotion needs a server that is out of rotation, or nil. That server is promoted
+// itself or feeds the heir, and its extra transactions become the chain's. A regular heir that is away is waited for first.
 func (p *Assessment) lastHeir() *seen {
 	if p.ackedElsewhere() != "" {
 		return nil
@@ -33,17 +32,17 @@ func (p *Assessment) lastHeir() *seen {
 	return best
 }
 
-// NeedsOutsider says that no promotion is possible without a server that is out of rotation.
+// NeedsOutsider reports whether no promotion is possible without a server that is out of rotation.
 func (p *Assessment) NeedsOutsider() bool {
 	s, _ := p.heir()
 	return s == nil && p.masterGone() && p.lastHeir() != nil
 }
 
-// masterGone says that a majority cannot reach the master, or that it lost its data.
+// masterGone reports whether a majority of the watchers cannot reach the master, or the master has lost its data.
 func (p *Assessment) masterGone() bool { return p.masterMissed() || p.LostData() }
 
-// Sound says that everything the server has may become the chain's. It is in rotation, or it is out only for
-// transactions that no other server has with another content, and its data is whole.
+// Sound reports whether all of the server's transactions may become the chain's. It is in rotation; or its data is complete, and it is out
+// only for transactions whose GTIDs no other server uses for other content.
 func (p *Assessment) Sound(name string) bool {
 	s := p.seen[name]
 	switch {

@@ -13,8 +13,8 @@ type LastProtection struct {
 	Why  string `json:"why,omitempty"`
 }
 
-// LastProtection judges by the master's last status probe, also by one from before the latest plan or election. Where the chain was
-// not protected, committed is what the master had executed then.
+// LastProtection reports whether the chain was protected at the master's last status probe, even one from before the latest plan or
+// election. If it was not, committed is what the master had executed then.
 func (p *Assessment) LastProtection() (protection LastProtection, committed GTIDSet) {
 	c := p.Case
 	c.Settled = 0
@@ -27,7 +27,8 @@ func (p *Assessment) LastProtection() (protection LastProtection, committed GTID
 	return LastProtection{Held: why == "", Why: why}, committed
 }
 
-// gapAtLastProbe is what Protection asks, without what the master's failure has ended: its answers, and its replicas' links.
+// gapAtLastProbe returns why the chain was unprotected at the master's last probe, or "". Unlike Protection it needs neither an answer
+// from the master nor live replication links.
 func (p *Assessment) gapAtLastProbe() string {
 	master, m := p.master.Name, p.seen[p.master.Name]
 	switch f := m.facts; {
@@ -52,7 +53,7 @@ func (p *Assessment) gapAtLastProbe() string {
 	return cmp.Or(p.ackersVouch(), p.rolesMet())
 }
 
-// acksFromOutside says that a replica of the master has semi-sync on and is not in the acker set.
+// acksFromOutside reports whether a replica of the master has semi-sync on and is not in the acker set.
 func (p *Assessment) acksFromOutside(r Replica) bool {
 	s := p.member(r)
 	return r.SemiSync && (s == nil || !p.Chain.IsAcker(s.Name))

@@ -1,6 +1,7 @@
 package topology
 
-// lastingFacts are those that no plan changes. They count however old the probe is, so a dead master still has them.
+// lastingFacts are the facts that no plan changes, such as the version. They count however old the probe is, so a dead master still has
+// them.
 type lastingFacts struct {
 	version               string
 	aliases               map[string]string
@@ -8,7 +9,7 @@ type lastingFacts struct {
 	versionAge, loginsAge Duration
 }
 
-// add takes from a probe of this age what is younger than what it has.
+// add merges in the facts of a probe of this age, where they are newer.
 func (l *lastingFacts) add(f *Facts, age Duration) {
 	if f == nil {
 		return

@@ -36,7 +36,7 @@ func (l Logins) After(before *Logins) *Logins {
 	return &l
 }
 
-// open are those of the accounts that can log in here.
+// open returns those of the accounts that can log in at this server.
 func (l *Logins) open(accounts []string) (out []string) {
 	for _, account := range accounts {
 		if _, found := slices.BinarySearch(l.Open, account); found {
@@ -46,14 +46,14 @@ func (l *Logins) open(accounts []string) (out []string) {
 	return out
 }
 
-// concurrent says that both readings held at one point of the history. Servers are read seconds apart, so a statement that changes
-// an account may be in one reading only.
+// concurrent reports whether both account lists were valid at one point of the GTID history. Servers are read seconds apart, so a change
+// to an account may be in one list only.
 func (l *Logins) concurrent(other *Logins) bool {
 	return l.Until.Contains(other.Since) && other.Until.Contains(l.Since)
 }
 
-// missingAccounts are those that can log in at the master and do not exist at the named server, as far as that is known. They bar
-// nothing: a site may keep accounts for one host, or not replicate them.
+// missingAccounts returns those that can log in at the master and do not exist at the named server, as far as that is known. They
+// bar nothing: a site may keep accounts for one host, or not replicate them.
 func (f *Fitness) missingAccounts(name string) []string {
 	e, master := f.of(name), f.master.logins
 	if e == nil || master == nil || e.lasting.logins == nil || !e.lasting.logins.concurrent(master) {
@@ -105,7 +105,7 @@ func (s subject) nativeAccounts() string {
 	return someOf(s.lasting.logins.Native)
 }
 
-// LoginsKnown says that the accounts of the named server could be read.
+// LoginsKnown reports whether the accounts of the named server could be read.
 func (f *Fitness) LoginsKnown(name string) bool {
 	e := f.of(name)
 	return e != nil && e.lasting.logins != nil

@@ -31,18 +31,17 @@ func (c Chain) MayAct(now time.Time, action Action) (bool, string) {
 	return true, ""
 }
 
-// Paused says whether a pause holds at this time.
+// Paused reports whether a pause holds at this time.
 func (c Chain) Paused(now time.Time) bool {
 	return c.Pause != nil && (c.Pause.Until.IsZero() || now.Before(c.Pause.Until))
 }
 
-// Due is the verdict to act upon: that of Judge or, where a pause forbids its action, the first one after it that may be
-// carried out. Otherwise a verdict that waits for the end of a pause would hide that commits wait for an acker. A master
-// that is dead, suspected or closed is left to people with everything that depends on it, and so is one next to another
-// open server: a person may be moving the master at that moment.
+// Due returns the verdict to act on: that of Judge or, if a pause forbids its action, the first later one that is allowed. Otherwise a
+// paused verdict would hide that commits wait for an acker. If the master is dead, suspected or read-only, or another server is writable,
+// nothing is skipped: an operator may be moving the master.
 func (p *Assessment) Due() Verdict { return p.DueAfter(p.Judge()) }
 
-// DueAfter is Due for who has judged already, which costs as much again.
+// DueAfter is Due for a caller that already has the result of Judge, which halves the cost.
 func (p *Assessment) DueAfter(first Verdict) Verdict {
 	mf := p.masterFacts()
 	if may, _ := p.Chain.MayAct(p.Now, first.Action); may || p.Chain.Mode != Auto || mf == nil || !mf.Open() {
@@ -67,5 +66,5 @@ func (p *Assessment) DueAfter(first Verdict) Verdict {
 	return first
 }
 
-// Clock is a time as the sentences of a status have it.
+// Clock formats a time in UTC for status messages.
 func Clock(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 MST") }

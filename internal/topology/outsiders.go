@@ -13,17 +13,17 @@ type Outsider struct {
 	Source string
 }
 
-// String names it and its source.
+// String names the replica and its source.
 func (o Outsider) String() string { return fmt.Sprintf("%s (replica of %s)", o.Host, o.Source) }
 
 const disarmSQL = "SET PERSIST rpl_semi_sync_replica_enabled = OFF; STOP REPLICA IO_THREAD; START REPLICA IO_THREAD"
 
-// Remedy says how its acknowledgements are ended.
+// Remedy tells the operator how to stop this replica from acknowledging.
 func (o Outsider) Remedy() string {
 	return fmt.Sprintf("at %s run %s. If that host is gone, run KILL %d at %s", o.Host, disarmSQL+oldPluginRemark, o.Session, o.Source)
 }
 
-// Outsiders are those of all servers that take part.
+// Outsiders returns the replicas that are connected to the chain's servers and are not in the inventory.
 func (f *Fitness) Outsiders() []Outsider {
 	var out []Outsider
 	for _, e := range f.servers {
@@ -36,7 +36,7 @@ func (f *Fitness) Outsiders() []Outsider {
 	return out
 }
 
-// member is the server of the chain that the replica is, nil for none.
+// member returns the chain's server that a connected replica is, or nil.
 func (f *Fitness) member(r Replica) *Server {
 	for _, e := range f.servers {
 		unseen := e.server.UUID == "" && e.facts == noFacts
@@ -47,7 +47,7 @@ func (f *Fitness) member(r Replica) *Server {
 	return nil
 }
 
-// sourceIndex is which of the servers the link leads to, by UUID or address; -1 for none.
+// sourceIndex returns the index in Servers of the link's source, matched by UUID or address, or -1.
 func (c *Chain) sourceIndex(link *Link) int {
 	if link == nil {
 		return -1
@@ -62,8 +62,8 @@ func (c *Chain) sourceIndex(link *Link) int {
 	return byUUID
 }
 
-// FedFromOutside says that the server's unnamed channel is a person's: it leads out of the chain, at the master or at a
-// server that left rotation. failoverd leaves such a link alone.
+// FedFromOutside reports whether the server's default channel was set up by an operator: its source is outside the chain, and the server
+// is the master or out of rotation. failoverd leaves such a channel alone.
 func (c *Chain) FedFromOutside(s Server, f *Facts) bool {
 	return f.Link != nil && f.Link.SourceAddr != "" && (s.Seat == Master && c.Attached != s.Name || s.Standing != In) &&
 		c.sourceIndex(f.Link) < 0
@@ -89,7 +89,7 @@ func (f *Fitness) OutsideChannels() string {
 	return f.chain.outsideChannels(*master.server, master.facts)
 }
 
-// unknownAcker is a semi-sync client of a server in rotation that no failover could stop.
+// unknownAcker matches a semi-sync replica that no failover could stop, such as one that is not in the inventory.
 func unknownAcker(p *Assessment) (found, bool) {
 	if p.Chain.Policy.Durability != SemiSync {
 		return found{}, false
@@ -112,7 +112,7 @@ func unknownAcker(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// unknownAckers are the hosts outside the acker set that acknowledged for the master when it was last seen.
+// unknownAckers returns the hosts outside the acker set that acknowledged for the master when it was last seen.
 func (p *Assessment) unknownAckers() []string {
 	switch {
 	case p.Chain.Policy.Durability != SemiSync:
@@ -130,7 +130,7 @@ func (p *Assessment) unknownAckers() []string {
 	return hosts
 }
 
-// armedInMaintenance are the servers at which a person switched semi-sync on. At any other server the rules switch it off.
+// armedInMaintenance returns the servers at which an operator switched semi-sync on. At any other server the rules switch it off.
 func (p *Assessment) armedInMaintenance() (names []string) {
 	for _, s := range p.Chain.Servers {
 		if seen := p.seen[s.Name]; s.Standing == Maintenance && !p.Chain.IsAcker(s.Name) && seen.up() && p.follows(seen, p.master) &&

@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// Pace measures how fast a server executes transactions, from one watcher's looks and by that watcher's clock.
+// Pace measures how fast a server executes transactions, from one watcher's probes and by that watcher's clock.
 type Pace struct {
-	at       time.Time // of the look that the next rate is measured from
+	at       time.Time // of the probe that the next rate is measured from
 	executed int64
 	held     GTIDSet
 	rate     float64   // transactions a second, of late
-	flatOut  float64   // the same, over the latest looks between which the applier always had work
-	movedAt  time.Time // of the latest look that saw the applier get on, or have nothing to do
+	flatOut  float64   // the same, over the latest probes between which the applier always had work
+	movedAt  time.Time // of the latest probe that saw the applier get on, or have nothing to do
 }
 
 // paceWindow is the shortest time that a rate is measured over: commits come in groups.
 const paceWindow = 700 * time.Millisecond
 
-// Heed takes the facts of a look, and returns Facts.Rate and Link.Drain for them.
+// Heed records a probe, and returns the values for its Facts.Rate and Link.Drain.
 func (p *Pace) Heed(f *Facts, at time.Time) (rate int, drain Duration) {
 	executed, held := f.Executed.Count(), f.Held()
 	pending := held.Count() - executed
@@ -44,11 +44,11 @@ func (p *Pace) Heed(f *Facts, at time.Time) (rate int, drain Duration) {
 // standstillAfter is how long an applier that has work may finish no transaction before it stands still.
 const standstillAfter = 2 * time.Second
 
-// Standstill returns Link.Standstill for the look that was heeded last.
+// Standstill reports whether the applier has had work and finished no transaction for standstillAfter.
 func (p *Pace) Standstill(at time.Time) bool { return at.Sub(p.movedAt) >= standstillAfter }
 
-// drain goes by the rate of an applier that has work all the time. One that keeps up could be faster than it is, and needs
-// about as long as the master did.
+// drain estimates how long the applier needs for the pending transactions, from its rate under full load. An applier that keeps up
+// could go faster than measured, and needs about as long as the master did.
 func (p *Pace) drain(pending int64, behind Duration) Duration {
 	rate := p.flatOut
 	if rate == 0 || behind < Duration(paceWindow) {
@@ -97,7 +97,7 @@ func (p *Assessment) PromotionTime(target string) (took Duration, server string)
 	return promotionTime + took, server
 }
 
-// AtLongTransaction says that the named server's applier runs and finishes nothing, for no reason that a failover would end.
+// AtLongTransaction reports whether the named server's applier runs and finishes nothing, for no reason that a failover would end.
 // Its Drain is a guess then.
 func (p *Assessment) AtLongTransaction(name string) bool {
 	f, _ := p.Facts(name)
@@ -114,7 +114,7 @@ func (p *Assessment) FailoverTime() (took Duration, server string) {
 	return p.PromotionTime(heir.server.Name)
 }
 
-// slowFailover is the failover time from which a person is told.
+// slowFailover returns the estimated failover time from which the operator is alerted.
 func (p Policy) slowFailover() Duration {
 	if p.MaxApplyLag > 0 {
 		return max(2*p.MaxApplyLag, Duration(10*time.Second))
@@ -148,16 +148,16 @@ func (p *Assessment) Draining(target string) string {
 	return target
 }
 
-// KeepsTarget says that a failover that drains for its target gains nothing by changing to the other heir: that one has no less
-// against it, and has not executed what is being drained.
+// KeepsTarget reports whether a failover that is draining should keep its target: the other heir ranks no better, and has not executed
+// what is being drained.
 func (p *Assessment) KeepsTarget(target, other string) bool {
 	draining := p.Draining(target)
 	return p.NoHeir(target) == "" && p.drawback(p.seen[target]) <= p.drawback(p.seen[other]) &&
 		!p.seen[other].facts.Executed.Contains(p.seen[draining].facts.Held())
 }
 
-// Advances says that the server that Draining named is worth waiting for: its applier gets on, or it is at a long transaction
-// that no other survivor has behind it. before is what it had executed a while ago.
+// Advances reports whether the draining server is worth waiting for: its applier makes progress, or is in a long transaction that no other
+// survivor has finished. before is what it had executed a while ago.
 func (p *Assessment) Advances(draining string, before GTIDSet) bool {
 	s := p.seen[draining]
 	if !s.up() || s.facts == nil || s.facts.Link == nil || s.facts.Link.SQL != On {

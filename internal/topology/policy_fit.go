@@ -1,7 +1,7 @@
 package topology
 
-// Fit returns as much of a policy as the chain's servers allow: no more acknowledgements than there are ackers, and AloneAfter only
-// with two servers.
+// Fit reduces a policy to what the chain's servers allow: no more acknowledgements than ackers, and AloneAfter only with two
+// servers.
 func (c Chain) Fit(p Policy) Policy {
 	if len(c.Servers) != 2 {
 		p.AloneAfter = 0

@@ -13,11 +13,12 @@ func (p *Assessment) Protection() (protected bool, why string) {
 	return true, ""
 }
 
-// recent says that the server answers and everything about it was read a moment ago.
+// recent reports whether the server answers and has a complete, recent status probe.
 func (s *seen) recent() bool {
 	return s.up() && s.facts != nil && s.factsAge <= looksTooOld && !s.facts.Unsurveyed
 }
 
+// masterWaits returns why the master is not proved to wait for enough ackers, or "".
 func (p *Assessment) masterWaits() string {
 	master, facts, need := p.master.Name, p.masterFacts(), p.Chain.AcksNeeded()
 	switch {
@@ -41,6 +42,7 @@ func (p *Assessment) masterWaits() string {
 	return ""
 }
 
+// clientsAccountedFor describes a semi-sync replica that is not in the acker set, or returns "".
 func (p *Assessment) clientsAccountedFor() string {
 	if f, ok := unknownAcker(p); ok {
 		return f.why
@@ -54,7 +56,7 @@ func (p *Assessment) clientsAccountedFor() string {
 	return ""
 }
 
-// acksUnasked says that the master counts a server of the chain as a semi-sync client, and the journal does not.
+// acksUnasked reports whether the master counts a server of the chain as a semi-sync client, and the journal does not.
 func (p *Assessment) acksUnasked(name string) bool {
 	mf := p.masterFacts()
 	if mf == nil || p.Chain.Policy.Durability != SemiSync || p.Chain.IsAcker(name) {
@@ -73,6 +75,7 @@ func (p *Assessment) acksUnasked(name string) bool {
 	return false
 }
 
+// ackersProved returns why too few ackers are proved to receive from the master, or "".
 func (p *Assessment) ackersProved() string {
 	proved := 0
 	for _, name := range p.Chain.Ackers {
@@ -87,6 +90,7 @@ func (p *Assessment) ackersProved() string {
 	return ""
 }
 
+// rolesMet describes a requirement that the master, an acker or the candidate fails for its role, or returns "".
 func (p *Assessment) rolesMet() string {
 	if u := p.weak(p.master.Name, AsMaster); u != nil {
 		return fmt.Sprintf("%s: %s", p.master.Name, u)

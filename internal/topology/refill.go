@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Refill is about a server that needs other data while no server can be cloned: a copy in an object store can take
-// the place of a donor, once the server is empty.
+// Refill describes a server that needs new data while no server can be cloned. Once it is empty, a backup can be restored into it.
 type Refill struct {
 	Server string `json:"server"`
 	// Why says why no server can be cloned.
@@ -21,8 +20,7 @@ type Refill struct {
 	Prepare bool `json:"prepare,omitempty"`
 }
 
-// Refill finds the first server that a copy in an object store is for, if there is one. It is left to people where the
-// policy leaves replacements to them.
+// Refill returns the first server that needs a restore from a backup, if any. It returns none unless the policy says rebuild: auto.
 func (p *Assessment) Refill() (Refill, bool) {
 	if p.Chain.Policy.Rebuild != RebuildAuto {
 		return Refill{}, false
@@ -90,7 +88,7 @@ const (
 	RefillDone                // a plan ends the quarantine, and the server rejoins like any that was away
 )
 
-// RefillStage says which server is restored from a backup without a person, and what comes next for it.
+// RefillStage returns the server that is being restored automatically from a backup, and the stage of that restore.
 func (p *Assessment) RefillStage() (Refill, RefillStage) {
 	b := p.Backups
 	if b.Restored != "" && p.restoreReported(b.Server) {
@@ -117,7 +115,7 @@ func (p *Assessment) RefillStage() (Refill, RefillStage) {
 	return Refill{}, RefillNone
 }
 
-// restoreReported says that the dump service reports on the present data directory of this quarantined server.
+// restoreReported reports whether the dump service reports on the present data directory of this quarantined server.
 func (p *Assessment) restoreReported(name string) bool {
 	seen := p.seen[name]
 	return name == p.Backups.Server && seen.up() && seen.facts != nil && seen.facts.UUID == p.Backups.UUID &&
@@ -134,13 +132,13 @@ func serverRefill(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// OrdersRestore says that the journal has the order to restore a backup into one of the servers.
+// OrdersRestore reports whether the journal requests a restore of a backup into one of the servers.
 func (c Chain) OrdersRestore() bool {
 	return slices.ContainsFunc(c.Servers, func(s Server) bool { return s.Restoring != "" })
 }
 
-// BeingRestored is the value of Refilling. A donor that comes back ends the order, but the dump service hears of that
-// only later, and may have begun without having said so: a clone waits for that long.
+// BeingRestored returns the server that the dump service may be restoring, for Case.Refilling. A returning donor cancels the request, but
+// the service learns that late and may have begun without reporting it. A clone waits that long.
 func (c Case) BeingRestored() string {
 	if c.Backups.Running {
 		return c.Backups.Server
@@ -155,14 +153,14 @@ func (c Case) BeingRestored() string {
 	return ""
 }
 
-// isNew says that the server has a new data directory: it holds nothing but what it wrote there itself, such as accounts.
+// isNew reports whether the server has a new data directory: it holds nothing but what it wrote there itself, such as accounts.
 func (c Chain) isNew(s Server, f Facts) bool {
 	renewed := s.UUID != "" && s.UUID != f.UUID
 	return f.Held().WithoutServer(f.UUID).Empty() && (renewed || c.HasNothing(s.Name, f))
 }
 
-// stored are the objections to a copy from an object store. It lacks what was committed last, so nothing that a server
-// holds is given up for it. Whether the server has tables, it is asked itself before the first is made.
+// stored returns the objections to restoring a backup into the target. A backup lacks the latest commits, so it never
+// overwrites transactions. The restore itself checks for existing tables before it creates the first.
 func (r Replacement) stored() []Objection {
 	server, known := r.Chain.Server(r.Target)
 	facts, answers := r.Facts[r.Target]

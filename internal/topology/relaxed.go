@@ -9,18 +9,19 @@ import (
 // happens (Server.Relaxed), and forgets it once all is on disk again. A power loss in between can leave rows and binary
 // log at odds, so a server that restarts meanwhile is doubted.
 
-// relaxFrom is the drain from which syncs are relaxed. Making the server durable again takes some milliseconds too.
+// relaxFrom is the shortest drain time for which syncs are relaxed. Making the server durable again also takes some milliseconds.
 const relaxFrom = Duration(500 * time.Millisecond)
 
-// MayRelax says that relaxed syncs would shorten the server's drain, and break no promise. A synced relay log is promised
-// to survive a power loss, and MySQL deletes it as it is executed.
+// MayRelax reports whether relaxed syncs would shorten the server's drain, and break no promise. A synced relay log is promised to
+// survive a power loss, and MySQL deletes it as it is executed.
 func (p *Assessment) MayRelax(name string) bool {
 	f, _ := p.Facts(name)
 	return f != nil && f.Link != nil && f.Link.Drain >= relaxFrom && f.Process != "" && !f.SyncsRelayLog() && !p.Chain.Policy.SyncRelayLog &&
 		f.Settings["sync_binlog"] == "1" && f.Settings["innodb_flush_log_at_trx_commit"] == "1"
 }
 
-// RelaxedDoubt is the doubt about a server that is now this process, nil unless it restarted while it was relaxed.
+// RelaxedDoubt returns a doubt about the server's data if it restarted while its syncs were relaxed, and nil otherwise. process identifies
+// its present run of mysqld.
 func (s Server) RelaxedDoubt(process string) *Suspicion {
 	if s.Relaxed == "" || process == "" || process == s.Relaxed {
 		return nil
@@ -28,6 +29,7 @@ func (s Server) RelaxedDoubt(process string) *Suspicion {
 	return &Suspicion{Why: "it restarted while a failover had relaxed its syncs"}
 }
 
+// serverRelaxed matches a server that an aborted failover left without a sync for each commit.
 func serverRelaxed(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		if s.Relaxed != "" && p.Up(s.Name) && !p.backsOff(RuleServerRelaxed, s.Name) {

@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// check tests a requirement. It runs at every tick, so the text is made only when somebody reads it.
+// check tests one requirement at a server. It runs at every tick, so the description is a separate function, called only when needed.
 type check struct {
 	met   func(subject) bool
 	found func(subject) string
 }
 
-// subject is the server that a check is about.
+// subject is the server that a check examines, with its facts.
 type subject struct {
 	fitness *Fitness
 	server  *Server
@@ -23,10 +23,10 @@ type subject struct {
 	suspect *Suspicion
 }
 
-// hasSettings says that the facts have all variables that exist at the server.
+// hasSettings reports whether the facts have all variables that exist at the server.
 func (s subject) hasSettings() bool { return s.facts.Settings["gtid_mode"] != "" }
 
-// variable is met by a variable that the facts do not hold.
+// variable returns a check of a system variable's value. It passes if the facts do not have the variable.
 func variable(name string, good func(value string) bool) check {
 	return check{
 		met: func(s subject) bool {
@@ -48,7 +48,7 @@ func number(name string, good func(uint64) bool) check {
 	})
 }
 
-// lacks is met when the function finds no fault.
+// lacks returns a check that passes when fault returns "".
 func lacks(fault func(subject) string) check {
 	return check{func(s subject) bool { return fault(s) == "" }, func(s subject) string { return cmp.Or(fault(s), "none") }}
 }
@@ -62,12 +62,12 @@ func not(fault string, has func(*Facts) bool) check {
 	})
 }
 
-// demanded is met wherever the policy does not ask for it.
+// demanded returns a check that applies c only if the policy asks for it.
 func demanded(by func(Policy) bool, c check) check {
 	return check{func(s subject) bool { return !by(s.fitness.chain.Policy) || c.met(s) }, c.found}
 }
 
-// whileWaiting holds for a server whose commits wait for acknowledgements.
+// whileWaiting returns a check that applies these checks only to a server whose commits wait for acknowledgements.
 func whileWaiting(all ...check) check {
 	return lacks(func(s subject) string {
 		for _, c := range all {
@@ -79,7 +79,7 @@ func whileWaiting(all ...check) check {
 	})
 }
 
-// plugin is met when the plugin's variable exists.
+// plugin returns a check that passes if the plugin's system variable exists.
 func plugin(name string) check {
 	met := func(s subject) bool {
 		_, installed := s.facts.Settings[name]
@@ -93,7 +93,7 @@ func plugin(name string) check {
 	}}
 }
 
-// ofLink is met by a server without a source.
+// ofLink returns a check of the replication link. It passes for a server without a source.
 func ofLink(met func(*Link) bool, found func(*Link) string) check {
 	return check{func(s subject) bool { return s.facts.Link == nil || met(s.facts.Link) }, func(s subject) string {
 		if s.facts.Link == nil {
@@ -103,7 +103,7 @@ func ofLink(met func(*Link) bool, found func(*Link) string) check {
 	}}
 }
 
-// distinct blames the less important of two servers with the same value.
+// distinct returns a check that no two servers have the same value. Of two that do, the less important one fails.
 func distinct[T comparable](name string, of func(*Facts) T) check {
 	rank := func(s *Server) int {
 		if s.Standing != In {
@@ -128,6 +128,7 @@ func distinct[T comparable](name string, of func(*Facts) T) check {
 
 var seatOrder = []Seat{Master, Candidate, Slave, Dump}
 
+// suspected returns a check that fails if the server's data is proved to differ (differs) or only doubted (!differs).
 func suspected(differs bool) check {
 	return lacks(func(s subject) string {
 		if s.suspect == nil || s.suspect.Differs != differs {
@@ -137,7 +138,8 @@ func suspected(differs bool) check {
 	})
 }
 
-// lostData finds a replica with a new data directory, or one that passed transactions over. A master has rules of its own.
+// lostData describes a replica that has a new data directory or has skipped transactions, or returns "". The master has its own
+// rules.
 func (s subject) lostData() string {
 	chain := s.fitness.chain
 	switch {
@@ -154,8 +156,8 @@ func (s subject) lostData() string {
 	return ""
 }
 
-// gaps are transactions that a replica lacks although it has some that the master committed after them, as when it had the
-// master's server_id for a while. Fetched again, they would be applied out of order.
+// gaps returns the transactions that a replica lacks although it has later ones of the master, as when it had the master's server_id
+// for a while. Fetched again, they would be applied out of order.
 func (c *Chain) gaps(held GTIDSet) (gaps GTIDSet) {
 	master, _ := c.At(Master)
 	runs := held.runs(master.UUID)
@@ -171,7 +173,7 @@ func (c *Chain) gaps(held GTIDSet) (gaps GTIDSet) {
 	return c.Opened.Union(own.Common(GTIDSpan(master.UUID, 1, later.Last(master.UUID)))).Minus(held)
 }
 
-// foreign finds a server that has databases, and neither a transaction nor a source in common with the chain.
+// foreign describes a server that has databases but shares no transaction and no source with the chain, or returns "".
 func (s subject) foreign() string {
 	f, chain := s.facts, s.fitness.chain
 	if s.server.Seat == Master || len(f.Databases) == 0 && !f.Unsurveyed || s.fitness.sourceOf(f) != nil || f.losesData() {

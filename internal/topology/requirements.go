@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Requirement is one thing that a server must be. The rules and doctor go by the same rows.
+// Requirement is one condition that a MySQL server must meet, such as a setting. The rules and doctor share them.
 type Requirement struct {
 	Name string
 	// Why is the reason for it. Mend is the SQL for root, the line for my.cnf or the command that meets it.
@@ -43,7 +43,7 @@ func RequirementNamed(name string) Requirement {
 	return Requirement{Name: name}
 }
 
-// Skipping is a place at which rows are left out.
+// Skipping is where a server can silently drop rows: in its applier, or in its binary log.
 type Skipping int
 
 // The places.
@@ -78,7 +78,7 @@ const (
 // semiSyncForever is what failoverd sets as the timeout, in milliseconds: 11 days.
 const semiSyncForever = 1_000_000_000
 
-// Requirements is the table. A row without roles is advice, or a state that a rule repairs.
+// Requirements lists all conditions that servers must meet. One that affects no role is advice, or a state that a rule repairs.
 var Requirements = append([]Requirement{
 	{Name: "performance-schema", Error: true, Essential: true, Bars: AnyRole, Strict: true,
 		Repair: needsRestart,

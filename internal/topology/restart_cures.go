@@ -2,9 +2,9 @@ package topology
 
 import "slices"
 
-// excuse drops the failures that the restarts of these servers can end. A doubt goes with its cause, for a comparison
-// can settle it afterwards. A filter of the master's binary log stays: the switchover before its restart would lose
-// what it left out.
+// excuse removes the failed requirements that restarting these servers can fix. A doubt is removed with its cause, because a
+// comparison can settle it afterwards. A filter on the master's binary log stays: the switchover before its restart would lose the
+// filtered rows.
 func (f *Fitness) excuse(restarting []string) {
 	for i := range f.servers {
 		e := &f.servers[i]
@@ -17,14 +17,14 @@ func (f *Fitness) excuse(restarting []string) {
 	}
 }
 
-// Cured is the assessment without the failures that the restarts of these servers can end.
+// Cured returns the assessment without the failed requirements that restarting these servers can fix.
 func (p *Assessment) Cured(restarting []string) *Assessment {
 	c := p.Case
 	c.Restarting = append([]string{}, restarting...)
 	return c.Digest()
 }
 
-// JudgeCured is Judge without the alerts that the restarts of these servers can end. Repairs go by the servers as they are.
+// JudgeCured is Judge without the alerts that restarting these servers can fix. Repairs still go by the servers' present state.
 func (p *Assessment) JudgeCured(restarting []string) Verdict {
 	v := p.Judge()
 	if v.Rule != RuleDurabilityWeak && v.Rule != RuleServerUnfit && v.Rule != RuleProtectionUnproved {

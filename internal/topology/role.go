@@ -22,7 +22,7 @@ const (
 
 var roleNames = []string{"master", "acker", "source", "donor", "reader"}
 
-// Has says whether the two sets have a role in common.
+// Has reports whether the two sets have a role in common.
 func (r Role) Has(other Role) bool { return r&other != 0 }
 
 // String lists the roles: "master, acker".

@@ -76,5 +76,5 @@ const (
 	RuleHealthy              RuleName = "healthy"
 )
 
-// RuleOperator stands in a plan that a person asked for.
+// RuleOperator stands in a plan that an operator asked for.
 const RuleOperator RuleName = "operator"

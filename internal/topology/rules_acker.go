@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// ackerFor is the server that should acknowledge for the present master in addition to the present ackers. nextOf has the order.
+// ackerFor returns the best server to add to the present master's ackers, or "".
 func (p *Assessment) ackerFor() string { return p.standIn("") }
 
-// standIn is ackerFor when one server is about to leave.
+// standIn returns the best server to take over acknowledging from the leaving one, or "".
 func (p *Assessment) standIn(leaving string) string {
 	return p.nextOf(func(name string) bool {
 		return name != leaving && (!p.Chain.IsAcker(name) || !p.acks(name)) && !p.backsOff(RuleAckersLost, name)
 	})
 }
 
-// nextOf is the best server to begin to acknowledge, of those that may.
+// nextOf returns the best new acker among the servers that may accepts, or "".
 func (p *Assessment) nextOf(may func(name string) bool) string {
 	best, bestRank := "", 0
 	for _, s := range p.Chain.Servers {
@@ -41,24 +41,25 @@ func (p *Assessment) nextOf(may func(name string) bool) string {
 	return best
 }
 
-// hearsMaster says that the replica receives from the master, and has missed no heartbeat. One that has may have a bad line: its receiver
-// then connects again and again, and cannot be stopped meanwhile.
+// hearsMaster reports whether the replica receives from the master and has missed no heartbeat. A missed one may mean a bad network: the
+// receiver then keeps reconnecting, and cannot be stopped meanwhile.
 func (p *Assessment) hearsMaster(s *seen) bool {
 	link, timeout := s.facts.Link, p.Chain.Policy.LinkDeadAfter
 	return p.follows(s, p.master) && link.IO == On && (link.Silence < timeout || s.tellsLate(timeout) || p.fetches(s))
 }
 
-// able says that the server could acknowledge for the master once it follows it.
+// able reports whether the server could acknowledge for the master once it follows it.
 func (p *Assessment) able(s Server) bool { return p.ready(s) && p.mayAck(s.Name) }
 
-// ready says that the server is a replica in rotation that answers, is up to date and is not about to stop. A watcher that was lost
-// with the server's host has seen it answer, and its last view counts for a while: so the majority decides.
+// ready reports whether the server is a replica in rotation that answers, is up to date and is not about to stop. A majority
+// decides whether it answers, because the last view of a watcher that died with its host still counts for a while.
 func (p *Assessment) ready(s Server) bool {
 	seen := p.seen[s.Name]
 	return s.Name != p.master.Name && s.Standing == In && seen.up() && !p.Missed(s.Name) && seen.facts != nil && !p.behind(seen) &&
 		!p.IsStopping(s.Name)
 }
 
+// ackersLost matches if too few ackers work, and a change of the acker set would let commits go on.
 func ackersLost(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
 	if p.Chain.Policy.Durability != SemiSync || mf == nil || mf.loginsBlocked() != "" { // the next acker cannot log in
@@ -86,17 +87,17 @@ func (p *Assessment) lost(live, need int, stalled bool, then string) string {
 	return fmt.Sprintf("%d of the ackers {%s} answer and are up to date, %d are needed, %s: %s", live, join(p.Chain.Ackers), need, waits, then)
 }
 
-// AckerBehind is how many transactions an acker may have still to receive before
-// it is as good as lost: a commit is acknowledged only behind all of them.
+// AckerBehind is how many transactions an acker may still have to receive before it counts as lost: new commits queue behind all of
+// them.
 const AckerBehind = 1000
 
-// behind says that so much that the master committed has not reached the server.
+// behind reports whether the server has yet to receive more than AckerBehind of the master's transactions.
 func (p *Assessment) behind(s *seen) bool {
 	return p.masterFacts() != nil && p.Lags(s.server.Name, p.master.Name)
 }
 
-// Lags says that the named server has much still to receive of what the other one has executed, so that
-// commits there would wait for it. What a busy server executes between the two looks does not count.
+// Lags reports whether the named server has yet to receive so many of other's transactions that commits there would wait for it. What a
+// busy server executes between the two probes does not count.
 func (p *Assessment) Lags(name, other string) bool {
 	s, o := p.seen[name], p.seen[other]
 	if s == nil || o == nil || s.facts == nil || o.facts == nil {
@@ -116,6 +117,7 @@ const stallTimeout = Duration(1200 * time.Millisecond)
 
 func (p *Assessment) refusedByAll(s *seen) bool { return s.refused >= p.quorum() && s.answered == 0 }
 
+// masterUnprotected matches if semi-sync is not set as the durability policy asks.
 func masterUnprotected(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
 	if mf != nil && p.Chain.Policy.Durability == Async && mf.Source.Enabled {
@@ -151,6 +153,7 @@ func masterUnprotected(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
+// ackersAstray matches if the acker set differs from what the policy wants.
 func ackersAstray(p *Assessment) (found, bool) {
 	if p.Chain.Policy.Durability != SemiSync || p.masterFacts() == nil {
 		return found{}, false
@@ -187,7 +190,7 @@ func ackersAstray(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// durabilityWeak looks at every server in rotation whose receipt counts now, or will count without a person's order.
+// durabilityWeak matches if the master, an acker or a server that may automatically become one fails a requirement that protects writes.
 func durabilityWeak(p *Assessment) (found, bool) {
 	if p.Chain.Policy.Durability != SemiSync {
 		return found{}, false
@@ -211,7 +214,7 @@ func durabilityWeak(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// commitsStalled is what is left when no server can take over.
+// commitsStalled matches if commits wait for an acknowledgement and no server can take over.
 func commitsStalled(p *Assessment) (found, bool) {
 	if p.Chain.Policy.Durability != SemiSync || p.masterFacts() == nil {
 		return found{}, false
@@ -248,7 +251,7 @@ func commitsStalled(p *Assessment) (found, bool) {
 			p.master.Name, p.Stalled().Std().Round(100*time.Millisecond), join(p.Chain.Ackers))}, true
 }
 
-// ackerBehind is about commits: an acker that is late while enough others acknowledge holds up none.
+// ackerBehind matches if commits wait for an acker that is far behind. It does not while enough other ackers keep up.
 func ackerBehind(p *Assessment) (found, bool) {
 	late, enough := "", 0
 	for _, acker := range p.Chain.Ackers {

@@ -2,7 +2,7 @@ package topology
 
 import "fmt"
 
-// NotManageable says why failoverd cannot run this chain at all, empty when it can or does not know yet.
+// NotManageable returns why failoverd cannot run this chain at all, empty when it can or does not know yet.
 func (p *Assessment) NotManageable() string {
 	if u := p.Unable(p.master.Name, AsMaster); u != nil {
 		return u.Refusal(p.master.Name, AsMaster)
@@ -24,15 +24,16 @@ func (p *Assessment) NotManageable() string {
 	return why
 }
 
+// masterUnfit matches if a failed requirement keeps failoverd from managing the chain at all.
 func masterUnfit(p *Assessment) (found, bool) {
 	why := p.NotManageable()
 	return found{server: p.master.Name, why: why}, why != "" && p.Up(p.master.Name)
 }
 
-// Foreign says that the named server has data and shares no history with the chain.
+// Foreign reports whether the named server has data and shares no history with the chain.
 func (p *Assessment) Foreign(name string) bool { return p.Fails(name, ReqForeignData) }
 
-// exclude hides the replicas that cannot take part. To the rules they are alive and out of reach, so no plan has a step
+// exclude hides the replicas that fail an essential requirement. The rules see them as alive but unreachable, so no plan has a step
 // for them.
 func (p *Assessment) exclude() {
 	for _, e := range p.servers {
@@ -45,7 +46,7 @@ func (p *Assessment) exclude() {
 	}
 }
 
-// serverUnfit is about what a server cannot be although the inventory counts on it.
+// serverUnfit matches a server that a failed requirement bars from a role that the inventory expects of it.
 func serverUnfit(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
@@ -71,7 +72,7 @@ func serverUnfit(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// protectionUnproved stands before healthy: the absence of known faults is not enough.
+// protectionUnproved matches if recent facts do not prove protection. It comes before healthy: the absence of known faults is not enough.
 func protectionUnproved(p *Assessment) (found, bool) {
 	if p.Chain.AcksAtMaster() == 0 {
 		return found{}, false

@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// defaultKillAfter is short because a wrong suspicion costs a failover then, and neither a write nor a clone.
+	// defaultKillAfter is short because a false alarm costs only a failover: no write is lost and no clone is needed.
 	defaultKillAfter = Duration(850 * time.Millisecond)
-	// heldDownKillAfter is the least that a master is given within the hold-down.
+	// heldDownKillAfter is the least time that a silent master is given during the hold-down before it is killed.
 	heldDownKillAfter = Duration(10 * time.Second)
 )
 
-// earlyKill is how long a master with a guard may be silent before it is killed, 0 when it is given all of DeadAfter.
-// Timeouts that a person set win over the default.
+// earlyKill returns how long a master with a guard may be silent before it is killed, 0 when it is given all of DeadAfter.
+// Timeouts that an operator set win over the default.
 func (p Policy) earlyKill() Duration {
 	usual := DefaultPolicy()
 	switch {
@@ -26,13 +26,13 @@ func (p Policy) earlyKill() Duration {
 	return p.KillAfter
 }
 
-// Killable says that a guard waits at the server, and that the server has no table which a kill would leave half written.
+// Killable reports whether a guard waits at the server, and the server has no table which a kill would leave half written.
 func (p *Assessment) Killable(name string) bool {
 	return slices.Contains(p.Guarded, name) && !slices.ContainsFunc(p.servers, func(e examined) bool { return len(e.facts.ForeignTables) > 0 })
 }
 
-// masterFrozen fits only when a failover can follow at once. A master that refuses connections is dead or shuts down, and
-// is never killed.
+// masterFrozen matches a silent master that its guard should kill, but only if a failover can follow at once. A master that refuses
+// connections is dead or shutting down, and is never killed.
 func masterFrozen(p *Assessment) (found, bool) {
 	m, policy := p.seen[p.master.Name], p.Chain.Policy
 	if m.silent < p.quorum() || m.refused > 0 || !slices.Contains(p.Guarded, p.master.Name) {
@@ -61,8 +61,8 @@ func (p *Assessment) SignOfLife() string {
 	return fmt.Sprintf("%s answers again: it is %s", p.master.Name, m.contacts(p.Watchers))
 }
 
-// MayBeBack says that a master which answers on its own host is spared: its network may be back before the watchers
-// notice. One that stays cut off within the hold-down is killed in the end, for nothing else replaces it.
+// MayBeBack reports whether a master that still answers on its own host should be spared the kill: its network may be back before the
+// watchers notice. One that stays cut off during the hold-down is killed in the end, because nothing else replaces it.
 func (p *Assessment) MayBeBack() bool {
 	return p.MissedFor(p.master.Name) < 2*max(p.Chain.Policy.DeadAfter, heldDownKillAfter)
 }

@@ -2,7 +2,7 @@ package topology
 
 import "fmt"
 
-// loginsBlocked: a new acker has to log in at the master, and nobody can before a commit was acknowledged.
+// loginsBlocked matches a deadlock: a new acker must log in at the master, and no login succeeds until a commit is acknowledged.
 func loginsBlocked(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
 	if p.Chain.Policy.Durability != SemiSync || mf == nil || !mf.Open() || mf.loginsBlocked() == "" {
@@ -24,8 +24,7 @@ func (f *Facts) loginsBlocked() string {
 	return ""
 }
 
-// keptOut is the server that could acknowledge for the master if it could log in there,
-// empty while others acknowledge.
+// keptOut returns the server that could acknowledge for the master if it could log in there, empty while others acknowledge.
 func (p *Assessment) keptOut() string {
 	if r, _ := p.rescue(); len(r.Grow) > 0 {
 		return r.Grow[0]

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// markTimeout is how much newer than the high-water mark a look at the master must be before the two are compared. The
-// time that a view takes to reach the leader is in no age.
+// markTimeout is how much newer than the high-water mark a probe of the master must be before the two are compared. It allows for the time
+// that a view takes to reach the leader, which no age includes.
 const markTimeout = Duration(time.Second)
 
-// measure are the master's facts if they say what belongs to the chain. A master that lacks what it had committed shows
-// neither errant nor missing transactions at others. Nil for such a master, and for one that does not answer.
+// measure returns the master's facts if other servers can be compared with them. It is nil if the master does not answer, or lacks
+// what it had committed: such a master shows neither errant nor missing transactions at others.
 func (p *Assessment) measure() *Facts {
 	mf := p.masterFacts()
 	if mf == nil || !mf.Executed.Contains(p.owed()) {
@@ -19,7 +19,7 @@ func (p *Assessment) measure() *Facts {
 	return mf
 }
 
-// SameMaster says that the master has the same data as before, whatever its UUID is now. It has the transactions of its
+// SameMaster reports whether the master has the same data as before, whatever its UUID is now. It has the transactions of its
 // known UUID, or no server has any of them.
 func (p *Assessment) SameMaster() bool {
 	mf := p.measure()
@@ -29,7 +29,7 @@ func (p *Assessment) SameMaster() bool {
 	return len(p.unasked()) == 0
 }
 
-// unasked are the servers in rotation whose transactions are not known.
+// unasked describes each server in rotation whose GTID set is not known.
 func (p *Assessment) unasked() []string {
 	var out []string
 	for _, s := range p.Chain.Servers {
@@ -47,8 +47,8 @@ func (p *Assessment) owed() GTIDSet {
 	return p.Chain.Owed(p.allFacts())
 }
 
-// lostData are the transactions that the master must hold and lacks by every look at it.
-// A look that may be older than the high-water mark says nothing.
+// lostData returns the transactions that the master must hold and lacks in every probe. Probes that may be older than the high-water
+// mark are ignored.
 func (p *Assessment) lostData() GTIDSet {
 	var lost GTIDSet
 	owed := p.owed()
@@ -65,8 +65,7 @@ func (p *Assessment) lostData() GTIDSet {
 	return lost
 }
 
-// LostData says that the master answers and lacks what it had committed: it is open, or
-// its data directory is a new one.
+// LostData reports whether the master answers and lacks what it had committed: it is open, or its data directory is a new one.
 func (p *Assessment) LostData() bool {
 	mf := p.masterFacts()
 	return mf != nil && (mf.Open() || mf.UUID != p.master.UUID) && !p.lostData().Empty()

@@ -6,6 +6,7 @@ import (
 	"time"
 )
 
+// secondMaster matches a writable server that is not the master, and must be fenced.
 func secondMaster(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
@@ -19,8 +20,8 @@ func secondMaster(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// fenceUnfinished comes before a dead master: a failover may wait for the server. One that
-// can do without it goes first.
+// fenceUnfinished matches a server that a fence left in offline mode. It comes before the rules for a dead master, because a failover may
+// need that server. A failover that does not need it goes first.
 func fenceUnfinished(p *Assessment) (found, bool) {
 	f, ok := p.halfFenced()
 	if _, _, dead := p.dead(); ok && dead {
@@ -46,12 +47,12 @@ func (p *Assessment) halfFenced() (found, bool) {
 	return found{}, false
 }
 
-// refusedTimeout is how fresh a replica's link must be to contradict watchers
-// that are refused: two heartbeats and some. A link breaks with the process that
-// held it, so a live one means that only the watchers are kept out.
+// refusedTimeout is how recently a replica must have heard the master to contradict watchers whose connections are refused: a little over
+// two heartbeats. A link breaks when mysqld dies, so a live one means that only the watchers are locked out.
 const refusedTimeout = Duration(1200 * time.Millisecond)
 
-// dead returns the sentence that says how the master is known to be dead.
+// dead reports in ok whether the master counts as dead, with the evidence. certain is true if it refuses connections, false if it
+// is only silent.
 func (p *Assessment) dead() (certain bool, why string, ok bool) {
 	m := p.seen[p.master.Name]
 	if p.masterRefused() {
@@ -68,8 +69,8 @@ func (p *Assessment) dead() (certain bool, why string, ok bool) {
 	return false, "", false
 }
 
-// cutOff is the second witness of a silent master: its replicas lost it, or so many of its ackers that it can commit
-// nothing, whoever else still hears it. An acker with semi-sync off, as one that was being dropped, acknowledges nothing.
+// cutOff reports whether the replicas confirm that a silent master is lost: all of them lost it, or so many ackers that it cannot
+// commit, even if others still hear it. An acker with semi-sync off, such as one that was being dropped, acknowledges nothing.
 func (p *Assessment) cutOff() (bool, string) {
 	timeout := p.Chain.Policy.LinkDeadAfter
 	agree, how := p.replicasAgree(timeout)
@@ -101,7 +102,7 @@ func (p *Assessment) cutOff() (bool, string) {
 	return true, how
 }
 
-// deadNoReplicas is death when no direct replica is left to ask.
+// deadNoReplicas reports whether the watchers have lost the master while no direct replica answers to confirm it.
 func (p *Assessment) deadNoReplicas() (string, bool) {
 	m := p.seen[p.master.Name]
 	if !p.masterRefused() && (!p.masterMissed() || m.unanswered < p.Chain.Policy.DeadAfter) {
@@ -115,6 +116,7 @@ func (p *Assessment) deadNoReplicas() (string, bool) {
 	return fmt.Sprintf("%s is %s and no direct replica answers", p.master.Name, m.contacts(p.Watchers)), true
 }
 
+// deadBut wraps a rule's condition so that it matches only while the master is dead.
 func deadBut(when func(*Assessment) (found, bool)) func(*Assessment) (found, bool) {
 	return func(p *Assessment) (found, bool) {
 		_, how, dead := p.dead()
@@ -131,6 +133,7 @@ func deadBut(when func(*Assessment) (found, bool)) func(*Assessment) (found, boo
 	}
 }
 
+// noTarget matches if no server can be promoted, or no replica can confirm that the master is dead.
 func noTarget(p *Assessment) (found, bool) {
 	target, why := p.target()
 	cause := cmp.Or(p.ackedElsewhere(), p.awaited(), why)
@@ -141,8 +144,8 @@ func noTarget(p *Assessment) (found, bool) {
 	return found{why: why, cause: cause}, why != ""
 }
 
-// noWholeTarget fits when every server in rotation can be asked and still
-// something is missing; when some do not answer, they may hold it: noTarget waits.
+// noWholeTarget matches if a server could be promoted, but committed transactions are on no server that answers. While a silent server
+// may still hold them, noTarget matches instead and waits.
 func noWholeTarget(p *Assessment) (found, bool) {
 	if p.Chain.Policy.Durability == Async {
 		return found{}, false
@@ -160,12 +163,13 @@ func (p *Assessment) inHoldDown() bool {
 	return last != nil && last.Kind == "failover" && p.Now.Sub(last.At).Abs() < p.Chain.Policy.HoldDown.Std()
 }
 
-// canFailOver says that a server could be promoted now without a person's word.
+// canFailOver reports whether a server could be promoted now without an operator's consent.
 func (p *Assessment) canFailOver() bool {
 	target, _ := p.target()
 	return target != nil && p.missingEverywhere().Empty() && p.dropsTooMuch() == ""
 }
 
+// heldDown matches a silent or hanging master during the hold-down that follows a failover.
 func heldDown(p *Assessment) (found, bool) {
 	if !p.inHoldDown() {
 		return found{}, false
@@ -187,6 +191,7 @@ func masterDead(p *Assessment) (found, bool) {
 	return found{server: p.master.Name, why: how}, dead && certain
 }
 
+// masterSilent matches a master that counts as dead because it does not answer, although it refuses no connection.
 func masterSilent(p *Assessment) (found, bool) {
 	certain, how, dead := p.dead()
 	return found{server: p.master.Name, why: how}, dead && !certain
@@ -197,8 +202,8 @@ func masterHanging(p *Assessment) (found, bool) {
 	return found{server: p.master.Name, why: how}, ok
 }
 
-// hangs says how the write probes prove CommitsHang for long enough, when another server could be promoted.
-// A commit that waits for an acknowledgement does not show a hanging master, so no commit may be waiting for one.
+// hangs reports whether the write probes have hung for HangAfter while another server could be promoted, with the evidence. No
+// commit may be waiting for an acknowledgement, since that is not the master's fault.
 func (p *Assessment) hangs() (string, bool) {
 	m, hang := p.seen[p.master.Name], p.Chain.Policy.HangAfter
 	if p.Chain.Policy.WriteProbe == 0 || hang == 0 || m.hanging < hang || !p.hangsAlone() {
@@ -211,14 +216,14 @@ func (p *Assessment) hangs() (string, bool) {
 		m.hanging.Std().Round(100*time.Millisecond)), true
 }
 
-// hangsAlone says that the open master's commits do not wait for others. Its disk can hold up every look too: a new
-// master's does when its old link is stopped. Then it counts that all its ackers receive from it.
+// hangsAlone reports whether the writable master's commits are not waiting for ackers. A stuck disk can block status probes too,
+// as at a new master whose old link is being stopped. Then it is enough that all ackers receive from it.
 func (p *Assessment) hangsAlone() bool {
 	if mf := p.masterFacts(); mf != nil {
 		return mf.Open() && mf.Source.Waiting == 0
 	}
 	if m := p.seen[p.master.Name]; !m.up() || m.examined < p.Chain.Policy.HangAfter {
-		return false // a look may be under way
+		return false // a probe may be under way
 	}
 	for _, acker := range p.Chain.Ackers {
 		a := p.seen[acker]
@@ -242,11 +247,11 @@ func commitsHanging(p *Assessment) (found, bool) {
 	return found{server: p.master.Name, why: why}, true
 }
 
-// hangsAfter is how long a write probe may take at a master that commits.
+// hangsAfter is the longest that a write probe takes at a healthy master.
 const hangsAfter = Duration(2 * time.Second)
 
-// CommitsHang says how the master is known to finish no commit although none waits for an acknowledgement, and is empty if it is
-// not. One session is enough, of a client or of the write probes: it stays in its commit when its client has gone.
+// CommitsHang returns the evidence that commits hang at the master although none waits for an acknowledgement, or "". One session is
+// enough, of a client or a write probe: it stays in its commit after its client has gone.
 func (p *Assessment) CommitsHang() string {
 	m, mf := p.seen[p.master.Name], p.masterFacts()
 	switch {
@@ -262,9 +267,10 @@ func (p *Assessment) CommitsHang() string {
 	return fmt.Sprintf("%d commits have hung at %s for 5 s and more", mf.HangingCommits, p.master.Name)
 }
 
-// Stalled is how long commits at the master have waited for acknowledgements that do not come.
+// Stalled returns how long commits at the master have waited for acknowledgements that do not come.
 func (p *Assessment) Stalled() Duration { return p.seen[p.master.Name].stalled }
 
+// masterSeenByReplicas matches if the watchers have lost the master but a replica still hears it.
 func masterSeenByReplicas(p *Assessment) (found, bool) {
 	m := p.seen[p.master.Name]
 	if !p.masterMissed() || m.unanswered < p.Chain.Policy.DeadAfter {
@@ -279,6 +285,7 @@ func masterSeenByReplicas(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
+// masterSuspect matches a master that some watchers cannot reach, before it counts as dead.
 func masterSuspect(p *Assessment) (found, bool) {
 	m := p.seen[p.master.Name]
 	// A minority that stays cut off must not hide the rules below.
@@ -290,6 +297,7 @@ func masterSuspect(p *Assessment) (found, bool) {
 		m.unanswered.Std().Round(10*time.Millisecond), how)}, true
 }
 
+// masterClosedToProbes matches a master that shows signs of life, but that no watcher can query.
 func masterClosedToProbes(p *Assessment) (found, bool) {
 	m := p.seen[p.master.Name]
 	if m.answered > 0 || m.alive == 0 {
@@ -298,9 +306,8 @@ func masterClosedToProbes(p *Assessment) (found, bool) {
 	return found{server: p.master.Name, why: fmt.Sprintf("%s is %s: %s", p.master.Name, m.contacts(p.Watchers), m.lastErr)}, true
 }
 
-// ackerAhead returns the acker in rotation that has transactions which the closed master lacks and once had: those that
-// it gave itself, and those that the journal names. Others never belonged to the chain, for example writes of a person
-// at a replica.
+// ackerAhead returns the acker in rotation that has transactions which the closed master lacks and once had: those that it gave
+// itself, and those that the journal names. Others never belonged to the chain, for example writes of an operator at a replica.
 func (p *Assessment) ackerAhead() (*seen, GTIDSet) {
 	mf := p.masterFacts()
 	if mf == nil || mf.Open() {
@@ -324,6 +331,7 @@ func (p *Assessment) ackerAhead() (*seen, GTIDSet) {
 	return nil, GTIDSet{}
 }
 
+// masterBehindAcker matches a restarted, read-only master that lacks transactions which an acker holds.
 func masterBehindAcker(p *Assessment) (found, bool) {
 	a, more := p.ackerAhead()
 	if a == nil || p.seen[p.master.Name].ran { // a statement closed it, and it lacks nothing that it had
@@ -336,11 +344,13 @@ func masterBehindAcker(p *Assessment) (found, bool) {
 		p.master.Name, more.Count(), a.server.Name)}, true
 }
 
+// masterClosed matches a read-only master, unless it is kept so for a clone.
 func masterClosed(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
 	return found{server: p.master.Name, why: p.master.Name + " is the master and read-only"}, mf != nil && !mf.Open() && !p.closedForClone()
 }
 
+// masterAttached matches a master that still has a replication link, other than an operator's from outside the chain.
 func masterAttached(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
 	if mf == nil || mf.Link == nil || p.Chain.FedFromOutside(p.master, mf) {

@@ -6,15 +6,14 @@ import (
 	"strings"
 )
 
-// apart says that the server is writable and receives from no source. A replica that was only opened continues to
-// replicate; one that was made the master does not. A failed master that continues after a freeze is out of rotation, so
-// it is not meant.
+// apart reports whether the server is in rotation, writable and not replicating. A replica that was only made writable still
+// replicates; one that was made the master does not. A failed master that thaws is out of rotation, and does not count.
 func (s *seen) apart() bool {
 	return s.server.Standing == In && s.up() && s.facts != nil && s.facts.Open() && (s.facts.Link == nil || s.facts.Link.IO == Off)
 }
 
-// camps are the servers in rotation that receive from x, directly or not, and those that receive from another server.
-// moved is how many of the first a person pointed there.
+// camps splits the replicas in rotation into those that replicate from x, directly or not, and the others. moved counts those of
+// the first that an operator repointed.
 func (p *Assessment) camps(x *seen) (with, against []string, moved int) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
@@ -33,7 +32,7 @@ func (p *Assessment) camps(x *seen) (with, against []string, moved int) {
 	return with, against, moved
 }
 
-// leadsTo says that what x commits reaches the server.
+// leadsTo reports whether s replicates from x, directly or not.
 func (p *Assessment) leadsTo(s, x *seen) bool {
 	for range p.Chain.Servers {
 		if s.facts == nil || s.facts.Link == nil {
@@ -60,9 +59,8 @@ func (p *Assessment) at(addr string) *seen {
 	return nil
 }
 
-// mayBeMaster says that a person may have made the server the master. While the
-// journal's master is writable too, only servers that were pointed at the other one speak
-// for it: a slave follows the candidate at any time.
+// mayBeMaster reports whether an operator may have made the server the master. While the journal's master is writable too, only
+// replicas that were repointed count as evidence: a slave always replicates from the candidate.
 func (p *Assessment) mayBeMaster(s *seen) bool {
 	if !s.apart() {
 		return false
@@ -74,11 +72,11 @@ func (p *Assessment) mayBeMaster(s *seen) bool {
 	return moved > 0 || len(against) == 0
 }
 
-// unclear says why the server cannot be taken for the master, empty when it can.
+// unclear returns why x cannot be accepted as a manually promoted master, or "".
 func (p *Assessment) unclear(x *seen) string { return cmp.Or(p.notSeated(x), p.lacking(x)) }
 
-// notSeated says why the server is not the master: the old one must take no writes, and all servers that answer must
-// follow the new one.
+// notSeated returns why x is not the only master, or "". The old master must take no writes, and all servers that answer must
+// replicate from x.
 func (p *Assessment) notSeated(x *seen) string {
 	mf := p.masterFacts()
 	_, _, dead := p.dead()
@@ -104,8 +102,7 @@ func (p *Assessment) notSeated(x *seen) string {
 	return ""
 }
 
-// lacking says what of the acknowledged writes may not be at the server, by the same
-// count as in a failover.
+// lacking returns which acknowledged writes x may lack, or "". It counts ackers as a failover does.
 func (p *Assessment) lacking(x *seen) string {
 	if missing := p.Chain.HighWater.Minus(x.facts.Executed); !missing.Empty() {
 		return fmt.Sprintf("it lacks %d transactions that %s had committed: %s", missing.Count(), p.master.Name, missing)
@@ -138,6 +135,7 @@ func (p *Assessment) lacking(x *seen) string {
 	return ""
 }
 
+// masterMoved matches a server that an operator has clearly made the master, outside failoverd.
 func masterMoved(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		x := p.seen[s.Name]
@@ -150,6 +148,7 @@ func masterMoved(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
+// masterDisputed matches a second writable server that an operator may have made the master, when the evidence is unclear.
 func masterDisputed(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		x := p.seen[s.Name]
@@ -169,7 +168,7 @@ func masterDisputed(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// openAnd says that the server is open, and names its replicas.
+// openAnd returns a phrase such as "db2 is writable and db3 follows it".
 func (p *Assessment) openAnd(x *seen) string {
 	with, _, _ := p.camps(x)
 	switch len(with) {

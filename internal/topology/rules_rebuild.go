@@ -7,15 +7,14 @@ import (
 	"time"
 )
 
-// Replacement is the order to replace the data of one server by a copy of another's, as far as the watchers know without
-// new looks.
+// Replacement returns the request to replace target's data by a clone of source, with the facts that the watchers already have.
 func (p *Assessment) Replacement(target, source string) Replacement {
 	r := Replacement{Chain: p.Chain, Target: target, Source: source, Facts: p.allFacts(), Lag: AckerBehind}
 	r.Saved = r.errant(target).Minus(r.Facts[target].Purged).Union(p.Chain.TakenBack(r.Facts[target])) // what can be, and what was
 	return r
 }
 
-// allFacts are the youngest of every server that answers.
+// allFacts returns the newest facts of every server that answers, by name.
 func (p *Assessment) allFacts() map[string]Facts {
 	all := make(map[string]Facts, len(p.seen))
 	for name, s := range p.seen {
@@ -26,8 +25,8 @@ func (p *Assessment) allFacts() map[string]Facts {
 	return all
 }
 
-// OtherClone is the server, other than the named one, whose data is being replaced at the moment, and the source of its
-// copy. Both are empty when there is none.
+// OtherClone returns the server, other than the named one, whose data is being replaced at the moment, and the source of its copy.
+// Both are empty when there is none.
 func (p *Assessment) OtherClone(name string) (server, source string) {
 	for _, s := range p.Chain.Servers {
 		if f := p.seen[s.Name].facts; s.Name != name && p.seen[s.Name].up() && f != nil && f.Clone != nil && f.Clone.State == CloneInProgress {
@@ -37,8 +36,8 @@ func (p *Assessment) OtherClone(name string) (server, source string) {
 	return "", ""
 }
 
-// Donor is the server to copy from: the least useful healthy one, because a copy slows it down. The sentence says why
-// there is none.
+// Donor chooses the server to clone the named one from: the least important healthy one, because cloning slows it down. If there is none,
+// why says so.
 func (p *Assessment) Donor(name string) (donor, why string) {
 	if other, from := p.OtherClone(name); other != "" {
 		return "", fmt.Sprintf("%s is being rebuilt from %s, one at a time", other, from)
@@ -65,13 +64,13 @@ func (p *Assessment) Donor(name string) (donor, why string) {
 // donorDrain is about how long a rebuild waits for its donor to execute what the clone must have.
 const donorDrain = Duration(5 * time.Second)
 
-// poorDonor says that a replica, or the replica that it follows, would not have in time what a clone must have.
+// poorDonor reports whether a replica, or the replica that it follows, would not have in time what a clone must have.
 func (p *Assessment) poorDonor(s *seen) bool {
 	source := p.at(s.facts.Link.SourceAddr)
 	return s.executesLate() || source != nil && source.server.Name != p.master.Name && source.executesLate()
 }
 
-// executesLate says that a replica's applier lags by more than donorDrain, or waits for a lock.
+// executesLate reports whether a replica's applier lags by more than donorDrain, or waits for a lock.
 func (s *seen) executesLate() bool {
 	if s.facts == nil || s.facts.Link == nil {
 		return false
@@ -79,6 +78,7 @@ func (s *seen) executesLate() bool {
 	return s.facts.Link.Drain > donorDrain || s.facts.WritesHeldBy != "" && !s.facts.Executed.Contains(s.facts.Held())
 }
 
+// serverRebuild matches a quarantined server that is due for an automatic rebuild and has a donor.
 func serverRebuild(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		if donor := p.rebuildFrom(s.Name); donor != "" && !p.backsOff(RuleServerRebuild, s.Name) {
@@ -88,8 +88,8 @@ func serverRebuild(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// rebuildFrom is the donor of the rebuild that needs no person's word, empty when there is none. A rebuild that a person
-// asked for, and that gave way to a rescue, is finished once its clone is there.
+// rebuildFrom returns the donor for an automatic rebuild of the named server, or "" if none is due. An operator's rebuild that gave
+// way to an urgent repair is finished automatically once its clone is complete.
 func (p *Assessment) rebuildFrom(name string) string {
 	s := p.seen[name]
 	if s.server.Standing != Quarantined || p.masterFacts() == nil || !s.up() || s.facts == nil || s.facts.Open() || name == p.Refilling {
@@ -105,13 +105,13 @@ func (p *Assessment) rebuildFrom(name string) string {
 	return donor
 }
 
-// cloned says that the server's rebuild has replaced its data, and that it only has to rejoin.
+// cloned reports whether the server's rebuild has replaced its data, and it only has to rejoin.
 func (p *Assessment) cloned(name string) bool {
 	s := p.seen[name]
 	return s.facts != nil && s.server.Replaced(*s.facts) && p.errantAt(s).Empty() && p.Chain.GivenAgain(*s.facts).Empty()
 }
 
-// CloneBegun says that the server's rebuild has come so far that the rules finish it without a person.
+// CloneBegun reports whether the server's rebuild has come so far that the rules finish it without an operator.
 func (p *Assessment) CloneBegun(name string) bool {
 	s := p.seen[name]
 	if s == nil || s.server.CloneMark == "" {
@@ -129,7 +129,7 @@ func serverQuarantined(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// notRebuilt says why the data of a quarantined server is not replaced.
+// notRebuilt returns why the data of a quarantined server is not replaced.
 func (p *Assessment) notRebuilt(name string) string {
 	if p.masterFacts() == nil || !p.Up(name) || p.Chain.Policy.Rebuild == RebuildNever {
 		return ""
@@ -150,7 +150,7 @@ func (p *Assessment) notRebuilt(name string) string {
 	return ""
 }
 
-// Texts are the sentences of objections, in one line.
+// Texts joins the texts of the objections into one line.
 func Texts(against []Objection) string {
 	var out []string
 	for _, o := range against {

@@ -6,9 +6,8 @@ import (
 	"slices"
 )
 
-// errantAt is Chain.Errant by the youngest look at each of the two. Waiting for a
-// look at the server that is older than the one at the master would find it out
-// late, or never while chance has it that none is.
+// errantAt returns the server's errant transactions by the newest probes of it and the master. Waiting for a probe of the server that is
+// older than the master's would find them late, or never.
 func (p *Assessment) errantAt(s *seen) GTIDSet {
 	mf := p.measure()
 	if mf == nil || !s.up() || s.facts == nil {
@@ -36,7 +35,7 @@ func serverErrant(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// serverLeftBehind is about replicas in rotation; one that returns is told by its proof.
+// serverLeftBehind matches a replica that cannot catch up by replication: it was emptied, or its source has purged what it lacks.
 func serverLeftBehind(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
@@ -69,8 +68,8 @@ func serverLeftBehind(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// keptOnMove is what a replica still has after a change of its source. A relay log that must not be executed, and has more than the master,
-// has to be fetched again.
+// keptOnMove returns the GTIDs that a replica still has after a change of source. A delayed or stopped replica loses its relay log if that
+// has more than the master.
 func (p *Assessment) keptOnMove(s *seen) GTIDSet {
 	if link := s.facts.Link; link != nil && link.HoldsBack() {
 		if mf := p.measure(); mf != nil && !p.Chain.Surplus(s.server, *s.facts, *mf).Empty() {
@@ -80,6 +79,7 @@ func (p *Assessment) keptOnMove(s *seen) GTIDSet {
 	return s.facts.Held()
 }
 
+// serverReturned matches a server out of rotation that answers again, is read-only and has no errant transactions.
 func serverReturned(p *Assessment) (found, bool) {
 	if p.measure() == nil {
 		return found{}, false
@@ -95,7 +95,7 @@ func serverReturned(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// replicaAstray names an acker before any other replica: commits may wait for it.
+// replicaAstray matches a replica whose replication link is wrong. Ackers come first, because commits may wait for them.
 func replicaAstray(p *Assessment) (first found, ok bool) {
 	if p.masterFacts() == nil {
 		return found{}, false
@@ -126,13 +126,11 @@ func (p *Assessment) mayEncryptLinks() bool {
 	return may
 }
 
-// SourceFor is the server that the named one should replicate from now: the
-// master, while its proper source is away or has purged what it still needs, as a
-// server does that was just rebuilt. Nor does MySQL let a replica follow a source
-// that lacks GTIDs of its own which the replica holds (error 13114), as a rebuilt one
-// does until it has executed those that the master took out of use. Nobody follows a server
-// that the requirements bar as a source, or one whose newer MySQL may send what an older one does not know.
-// Every plan takes its sources from here.
+// SourceFor returns the server that the named one should replicate from now: the master, while its proper source is away or has
+// purged what it still needs, as a server does that was just rebuilt. Nor does MySQL let a replica follow a source that lacks
+// GTIDs of its own which the replica holds (error 13114), as a rebuilt one does until it has executed those that the master took
+// out of use. Nobody follows a server that the requirements bar as a source, or one whose newer MySQL may send what an older one
+// does not know. Every plan takes its sources from here.
 func (p *Assessment) SourceFor(name string) Server {
 	source, _ := p.Chain.Server(p.properSource(name))
 	s, replica := p.seen[source.Name], p.seen[name]
@@ -185,6 +183,7 @@ func astray(f *Facts, source Server, mayAck bool) string {
 	return ""
 }
 
+// eventsAsleep matches a writable master at which scheduled events do not run.
 func eventsAsleep(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
 	if mf == nil || !mf.Open() || mf.AsleepEvents == 0 || p.backsOff(RuleEventsAsleep, p.master.Name) {
@@ -221,6 +220,7 @@ func serverMissing(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
+// factsMissing matches a server that answers but has had no status probe since the chain last changed.
 func factsMissing(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		if seen := p.seen[s.Name]; seen.up() && seen.facts == nil {

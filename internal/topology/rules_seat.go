@@ -10,7 +10,7 @@ import (
 // seat. Longer than a restart takes.
 const candidateTimeout = Duration(time.Minute)
 
-// raisable is the best slave that could take the candidate's seat now.
+// raisable returns the best slave that could take the candidate's seat now.
 func (p *Assessment) raisable(rule RuleName) (Server, bool) {
 	return p.Chain.bestSlave(p.master, func(s Server) bool { return p.mayBeCandidate(s) && !p.backsOff(rule, s.Name) })
 }
@@ -57,6 +57,7 @@ func candidateSameZone(p *Assessment) (found, bool) {
 		p.master.Name, candidate.Name, p.master.Zone, s.Name, s.Zone)}, true
 }
 
+// gtidsReusable matches a rebuilt server that would, as master, reuse the GTIDs of its old errant transactions.
 func gtidsReusable(p *Assessment) (found, bool) {
 	mf := p.masterFacts()
 	if mf == nil || !mf.Open() {

@@ -17,7 +17,7 @@ const (
 	backAgain     = Duration(time.Minute)
 )
 
-// silentLink says that the server's source answers and nothing comes from it.
+// silentLink reports whether the server's source answers and nothing comes from it.
 func (p *Assessment) silentLink(s *seen) bool {
 	if s.server.Standing != In || s.server.Name == p.master.Name || !s.up() || s.facts == nil || s.facts.Link == nil {
 		return false
@@ -43,7 +43,7 @@ func linkSilent(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// lasting leaves out what is useless after a long time.
+// lasting formats a duration in whole seconds, or as "a day or more".
 func lasting(d Duration) string {
 	if d >= Duration(unheard) {
 		return "a day or more"
@@ -51,7 +51,7 @@ func lasting(d Duration) string {
 	return d.Std().Round(time.Second).String()
 }
 
-// unheard is from where on a link's silence has no measure.
+// unheard caps measured durations: a link that is silent for this long counts as never heard.
 const unheard = 24 * time.Hour
 
 func replicaBehind(p *Assessment) (found, bool) {
@@ -69,9 +69,8 @@ func replicaBehind(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// Stale are the servers in rotation whose data is too old for readers, or that may not be readers. It is said only
-// while the master answers: what it is compared with. A server that was stale stays so until it is
-// well again by a margin, or the published file would change with every hiccup.
+// Stale returns the servers in rotation that must not serve reads: their data is too old, or they are barred. known is false unless the
+// master answers. A stale server stays so until it has recovered by a margin, so that the published file does not flap.
 func (p *Assessment) Stale() (names []string, known bool) {
 	if p.masterFacts() == nil {
 		return nil, false
@@ -99,7 +98,7 @@ func (p *Assessment) Stale() (names []string, known bool) {
 	return names, true
 }
 
-// beatRefused says why an open master refuses the write probes. They would not show then that its commits hang.
+// beatRefused returns why a writable master refuses the write probes, or "". Refused probes cannot show that its commits hang.
 func (p *Assessment) beatRefused(s *seen) (why string) {
 	if s.server.Name != p.master.Name || !s.facts.Open() || p.Chain.Policy.WriteProbe == 0 {
 		return ""

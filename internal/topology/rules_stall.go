@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// How long commits may wait before a person is paged, before ackers that look well are reconnected, and before the master
-// is given up. A reconnect makes a large transaction start over, so it does not come sooner.
+// How long commits may wait before an operator is paged, before ackers that look well are reconnected, and before the master is
+// given up. A reconnect makes a large transaction start over, so it does not come sooner.
 const (
 	pageAfter      = Duration(10 * time.Second)
 	reconnectAfter = Duration(30 * time.Second)
 	stuckAfter     = Duration(time.Minute)
 )
 
-// Headline is the verdict that people see. One rule stands over all others there: when commits have waited for so long,
-// no plan has helped, whatever failoverd still tries. waiting is what its plan waits for or failed with.
+// Headline returns the verdict to show to operators: v, or writes-stalled if commits have waited for pageAfter, whatever failoverd is
+// still trying. waiting is what the open plan waits for or failed with.
 func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 	f, ok := writesStalled(p)
 	if !ok || v.Rule == RuleWritesStalled || v.Rule == RuleCommitsStalled || v.Action == Failover && waiting == "" {
@@ -60,12 +60,13 @@ func (p *Assessment) ackerState(name string) string {
 	return "is connected and acknowledges nothing"
 }
 
-// FailoverHelps says that a server can be promoted without loss, and that another could acknowledge for it.
+// FailoverHelps reports whether a server can be promoted without loss, and another could acknowledge for it.
 func (p *Assessment) FailoverHelps() bool {
 	target, _ := p.Target()
 	return p.canFailOver() && slices.ContainsFunc(p.Chain.Servers, func(s Server) bool { return s.Name != target && p.able(s) })
 }
 
+// ackersStuck matches if commits keep waiting although the ackers are connected, so that they must be reconnected.
 func ackersStuck(p *Assessment) (found, bool) {
 	if p.Stalled() < reconnectAfter || slices.Contains(p.Backoffs.AckersReconnected, p.master.Name) {
 		return found{}, false
@@ -75,8 +76,8 @@ func ackersStuck(p *Assessment) (found, bool) {
 		p.master.Name, lasting(p.Stalled()), join(connected))}, len(connected) > 0 && !slices.ContainsFunc(connected, p.advances)
 }
 
-// masterStuck comes after the ackers were reconnected in vain. One that is still receiving a large transaction hears
-// nothing else meanwhile, and is given its time.
+// masterStuck matches if commits still wait after the ackers were reconnected. An acker that is receiving a large transaction hears
+// nothing else meanwhile, and is given time.
 func masterStuck(p *Assessment) (found, bool) {
 	if p.Stalled() < stuckAfter || !slices.Contains(p.Backoffs.AckersReconnected, p.master.Name) || p.inHoldDown() || !p.FailoverHelps() {
 		return found{}, false
@@ -91,8 +92,8 @@ func masterStuck(p *Assessment) (found, bool) {
 		p.master.Name, lasting(p.Stalled()), join(connected))}, len(connected) >= max(p.Chain.AcksNeeded(), 1)
 }
 
-// onlyHopeCloning is the server that is being cloned from the master while no other can take over acknowledging. CLONE
-// waits for the master's open commits, and those would wait for the clone. works says which ackers are still counted on.
+// onlyHopeCloning returns the server that is being cloned from the master while no other can acknowledge, or "". CLONE waits for the
+// master's open commits, and they would wait for the clone. works says which ackers still count.
 func (p *Assessment) onlyHopeCloning(works func(acker *seen) bool) string {
 	name, donor := p.OtherClone(p.master.Name)
 	if name == "" || donor != p.master.Addr() || p.Chain.AcksAtMaster() == 0 || p.goesAlone() != "" {
@@ -110,7 +111,7 @@ func (p *Assessment) onlyHopeCloning(works func(acker *seen) bool) string {
 	return name
 }
 
-// AwaitsRebuild is the server whose rebuild has begun while no other could acknowledge, empty for none.
+// AwaitsRebuild returns the server whose rebuild has begun while no other could acknowledge, empty for none.
 func (p *Assessment) AwaitsRebuild() string {
 	name := ""
 	for _, s := range p.Chain.Servers {
@@ -124,12 +125,13 @@ func (p *Assessment) AwaitsRebuild() string {
 	return name
 }
 
-// closedForClone says that the master is read-only and stays so for now.
+// closedForClone reports whether the master is kept read-only until the clone of its only possible acker is done.
 func (p *Assessment) closedForClone() bool {
 	mf := p.masterFacts()
 	return mf != nil && !mf.Open() && p.onlyHopeCloning(p.keepsUp) != ""
 }
 
+// cloneBlocked matches a deadlock: the clone of the only possible acker waits for the master's commits, which wait for that acker.
 func cloneBlocked(p *Assessment) (found, bool) {
 	if mf := p.masterFacts(); mf == nil || !mf.Open() || p.Stalled() < stallTimeout {
 		return found{}, false

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Difference is what the latest comparison found alike at all replicas.
+// Difference is a difference from the master's data that the latest comparison found at all replicas alike.
 type Difference struct {
 	Replicas []string `json:"replicas"`
 	// Where names the tables, as in " in `shop`.`t`".
@@ -14,9 +14,9 @@ type Difference struct {
 	FormerMaster bool `json:"formerMaster,omitempty"`
 }
 
-// unlogged are transactions that the master has in no binary log and that a connected replica will never get, as after
-// the load of a dump that sets gtid_purged. What an ordinary purge removed is older than all that the log holds. So the
-// replica is not merely late if it has a later transaction, or if the GTIDs are of a server that it has never heard of.
+// unlogged returns the transactions that the replica will never get because the master has them in no binary log, as after loading
+// a dump that sets gtid_purged. An ordinary purge removes only the oldest transactions. So the replica is not merely late if it has a
+// later transaction, or if it has never seen their server UUID.
 func (s subject) unlogged() (never GTIDSet) {
 	chain, link := s.fitness.chain, s.facts.Link
 	master := s.fitness.of(chain.Master())
@@ -45,7 +45,8 @@ func (s subject) lacksUnlogged() string {
 	return ""
 }
 
-// masterUnlogged names the ackers last: only a server that was rebuilt can connect to the master and take over from them.
+// masterUnlogged matches replicas that lack transactions which the master has in no binary log. It lists the ackers last: only a rebuilt
+// server can connect to the master and take over from them.
 func masterUnlogged(p *Assessment) (found, bool) {
 	var others, ackers []string
 	for _, s := range p.Chain.Servers {
@@ -71,11 +72,12 @@ func masterUnlogged(p *Assessment) (found, bool) {
 	return found{server: order[0], why: why}, true
 }
 
-// DiffersAlike says that the named replica differs from the master as all others do.
+// DiffersAlike reports whether the named replica differs from the master as all others do.
 func (p *Assessment) DiffersAlike(name string) bool {
 	return p.Difference != nil && slices.Contains(p.Difference.Replicas, name)
 }
 
+// masterDiffers matches if a data comparison found the same difference from the master at all replicas.
 func masterDiffers(p *Assessment) (found, bool) {
 	if p.Difference == nil {
 		return found{}, false

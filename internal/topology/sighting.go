@@ -28,7 +28,7 @@ const (
 	Unclear Contact = "unclear"
 )
 
-// Missed says whether the contact counts towards death.
+// Missed reports whether the contact counts towards death.
 func (c Contact) Missed() bool { return c == Refused || c == Silent }
 
 // Sighting is what one watcher knows of one server. A failed probe is data.
@@ -45,7 +45,7 @@ type Sighting struct {
 	Facts *Facts `json:"facts,omitempty"`
 	// FactsAge is the time since Facts were gathered.
 	FactsAge Duration `json:"factsAge,omitempty"`
-	// Stalled is the time over which every look saw commits wait for an
+	// Stalled is the time over which every probe saw commits wait for an
 	// acknowledgement and none of them get it; 0 when that is not so.
 	Stalled Duration `json:"stalled,omitempty"`
 	// Hanging is the time since the oldest write probe that is not committed was
@@ -56,7 +56,7 @@ type Sighting struct {
 	// Uncommitted is the time since the first commit that hung, for whatever reason; 0 while none does. It goes on when the server
 	// is closed or lost. It is evidence for people, and decides nothing.
 	Uncommitted Duration `json:"uncommitted,omitempty"`
-	// ByHand is the time since the last look before a person closed this master or stopped this replica; 0 when no
+	// ByHand is the time since the last probe before a person closed this master or stopped this replica; 0 when no
 	// person did.
 	ByHand Duration `json:"byHand,omitempty"`
 	// ProbesHang says that the server answers pings, and that the latest status probes all ran out of time.
@@ -94,7 +94,7 @@ type Facts struct {
 	// they came by replication (status REPLICA_SIDE_DISABLED).
 	AsleepEvents int `json:"asleepEvents,omitempty"`
 	// DisabledEvents are the scheduled events, as schema.name, that a person switched off on this very server; nil when
-	// the account may not see events, and for the watchers' looks at a server that takes no writes. A replica shows them as disabled by
+	// the account may not see events, and for the watchers' probes at a server that takes no writes. A replica shows them as disabled by
 	// replication like all others, so only a former master can tell.
 	DisabledEvents []string `json:"disabledEvents,omitzero"`
 	// Clone is the latest CLONE that this server received, nil when there was none.
@@ -180,7 +180,8 @@ type LinkTLS struct {
 // OwnCA is the CA file of a link that failoverd verifies by itself, for as long as that works. It is in the replica's data directory.
 const OwnCA = "./ca.pem"
 
-// Required returns what a person or the configuration has asked for. A link never loses that.
+// Required returns the TLS options that an operator or the configuration asked for, without those that failoverd tried by itself. A link
+// never loses them.
 func (t LinkTLS) Required() LinkTLS {
 	if t.CA == OwnCA && !t.Verify {
 		t.CA = ""
@@ -192,10 +193,10 @@ func (t LinkTLS) Required() LinkTLS {
 	return t
 }
 
-// Open says whether ordinary accounts can write here.
+// Open reports whether ordinary accounts can write here.
 func (f Facts) Open() bool { return !f.SuperReadOnly && !f.ReadOnly && !f.Offline }
 
-// Held is everything the server has, applied or only in its relay log.
+// Held returns all GTIDs that the server has, executed or only in its relay log.
 func (f Facts) Held() GTIDSet {
 	if f.Link == nil {
 		return f.Executed
@@ -261,10 +262,10 @@ type Link struct {
 	// Silence is the time since the later of the last heartbeat and the last
 	// queued transaction, by the replica's own clock.
 	Silence Duration `json:"silence"`
-	// Signs changes whenever anything came from the source. Two looks show the silence without the replica's clock.
+	// Signs changes whenever anything came from the source. Two probes show the silence without the replica's clock.
 	Signs string `json:"signs,omitempty"`
 	// Bytes is the receiver's count of bytes while it is in the middle of a large transaction, else 0. Inflow is how many of them
-	// arrive in a second, as several looks show it. Silence then counts from the last byte.
+	// arrive in a second, as several probes show it. Silence then counts from the last byte.
 	Bytes  int64 `json:"bytes,omitempty"`
 	Inflow int64 `json:"inflow,omitempty"`
 	// Writing says that the receiver of a silent link is in a write to its relay log.
@@ -298,20 +299,19 @@ type Link struct {
 	Drift string `json:"drift,omitempty"`
 }
 
-// longestHeartbeat is how rarely a replica may hear from an idle source and still be a
-// witness of its silence.
+// longestHeartbeat is the longest heartbeat period with which a replica can still confirm that its source is silent.
 const longestHeartbeat = Duration(time.Second)
 
-// HeartbeatTooLong says that the link is to be given a shorter heartbeat. While the
-// applier does not run that would throw the relay log away.
+// HeartbeatTooLong reports whether the heartbeat period should be shortened now. It is false while the applier is stopped, when the change
+// would discard the relay log.
 func (l Link) HeartbeatTooLong() bool {
 	return (l.Heartbeat > longestHeartbeat || l.Heartbeat == 0) && l.SQL == On // 0: it has none
 }
 
-// Drifted says that the link is to be set as it is configured. That too needs a running applier.
+// Drifted reports whether the link differs from the configuration and can be corrected now, which needs a running applier.
 func (l Link) Drifted() bool { return l.Drift != "" && l.SQL == On }
 
-// Movable says that the link can change its source and keep its relay log, whether or not the applier can execute that.
+// Movable reports whether the link can change its source and keep its relay log, whether or not the applier can execute that.
 func (l Link) Movable() bool { return l.AutoPosition && !l.Torn }
 
 // View is what one watcher sees of one chain at one moment.

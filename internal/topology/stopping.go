@@ -1,6 +1,6 @@
 package topology
 
-// IsStopping says that this run of the server's mysqld has announced its stop. Such a server is given no new duty.
+// IsStopping reports whether this run of the server's mysqld has announced its stop. Such a server is given no new duty.
 func (p *Assessment) IsStopping(name string) bool {
 	process, announced := p.Stopping[name]
 	s := p.seen[name]
@@ -16,7 +16,7 @@ func (p *Assessment) BetterCandidate() (Server, bool) {
 	return p.Chain.bestSlave(p.master, p.mayBeCandidate)
 }
 
-// mayBeCandidate says that the replica is up to date, applies what it receives, and meets the requirements of a master.
+// mayBeCandidate reports whether the replica is up to date, applies what it receives, and meets the requirements of a master.
 func (p *Assessment) mayBeCandidate(s Server) bool {
 	return p.ready(s) && !p.seen[s.Name].broken() && p.Barred(s.Name, commits) == nil
 }

@@ -2,13 +2,12 @@ package topology
 
 import "fmt"
 
-// strayMost is how many errant transactions of a server are read before failoverd decides about it. A person who works
-// on a closed server leaves more.
+// strayMost is the most errant transactions that failoverd reads to see whether they are harmless. An operator who works on a
+// read-only server leaves more.
 const strayMost = 1000
 
-// unread are the errant transactions of a server that were not read yet, so it is unknown whether they have rows or
-// definitions. There are none once some of them are known to have. They were read together, so when the master has some
-// of those by now, the others may be harmless.
+// unread returns the server's errant transactions that must still be read to see whether they change rows or definitions. It is
+// empty once some are known to. They were read as one set, so if the master has some of them by now, the rest may be harmless.
 func (p *Assessment) unread(s *seen) GTIDSet {
 	errant, known := p.errantAt(s), s.server.Real
 	if errant.Count() > strayMost || !errant.Common(known).Empty() && known.Minus(errant).Empty() {
@@ -17,6 +16,7 @@ func (p *Assessment) unread(s *seen) GTIDSet {
 	return errant
 }
 
+// serverStray matches a replica with errant transactions that must still be read to see whether they are harmless.
 func serverStray(p *Assessment) (found, bool) {
 	for _, s := range p.Chain.Servers {
 		if s.Name == p.master.Name || (s.Standing != In && s.Standing != Out) || p.backsOff(RuleServerStray, s.Name) {
@@ -31,10 +31,10 @@ func serverStray(p *Assessment) (found, bool) {
 	return found{}, false
 }
 
-// Harmless are the GTIDs of transactions without rows or definitions that some replica
-// has and the master is still to take out of use.
+// Harmless returns the GTIDs that the master has yet to burn for errant transactions that changed no rows or definitions.
 func (c Chain) Harmless() GTIDSet { return c.Burning.Minus(c.Retired) }
 
+// gtidsHarmless matches if the master has yet to burn the GTIDs of errant transactions that changed nothing.
 func gtidsHarmless(p *Assessment) (found, bool) {
 	mf, set := p.masterFacts(), p.Chain.Harmless()
 	if mf == nil || !mf.Open() || set.Empty() {

@@ -8,12 +8,12 @@ import (
 
 // A receiver that hangs in a write to its relay log cannot be stopped: STOP REPLICA waits for it, and status probes then wait for
 // that statement. When the write ends, the receiver acknowledges. So such a server is treated like a silent one: it stays in the
-// acker set, no plan has a step for it, and other ackers make up for it (see cover, and docs/design.md).
+// acker set, no plan has a step for it, and other ackers make up for it (see ackerCover, and docs/design.md).
 
 // writeTimeout is how long one write to the relay log may take.
 const writeTimeout = Duration(3 * time.Second)
 
-// hideStuck takes the replicas in rotation whose receiver is stuck out of the rules' reach. They count as alive.
+// hideStuck hides the replicas in rotation whose receiver is stuck. The rules see them as alive but unreachable.
 func (p *Assessment) hideStuck() {
 	for _, server := range p.Chain.Servers {
 		s := p.seen[server.Name]
@@ -34,10 +34,10 @@ func (p *Assessment) hideStuck() {
 	}
 }
 
-// jammed says that hideStuck has hidden the server.
+// jammed reports whether the server's receiver is stuck, as hideStuck found.
 func (s *seen) jammed() bool { return s != nil && s.jam != "" }
 
-// Jammed says that the named server answers, and that its receiver is stuck.
+// Jammed reports whether the named server answers, and its receiver is stuck.
 func (p *Assessment) Jammed(name string) bool { return p.seen[name].jammed() }
 
 func receiverStuck(p *Assessment) (found, bool) {

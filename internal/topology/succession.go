@@ -7,9 +7,8 @@ import (
 	"strings"
 )
 
-// RevokeNeeded is how many of the committed ackers must be stopped before nothing
-// more can be acknowledged, and before every acknowledged write is on one of
-// those that were: N−W+1 of N. 0 when nothing is acknowledged by others.
+// RevokeNeeded returns how many ackers a failover must stop: N−W+1 of N. Then the old master cannot commit, and every acknowledged write
+// is on a stopped acker. It is 0 without ackers.
 func (c Chain) RevokeNeeded() int {
 	if c.Policy.Durability != SemiSync || len(c.Ackers) == 0 {
 		return 0
@@ -17,7 +16,7 @@ func (c Chain) RevokeNeeded() int {
 	return max(len(c.Ackers)-c.AcksNeeded()+1, 1)
 }
 
-// heirs are the servers that may be promoted, best first: those that the inventory prefers, the candidate, the slaves.
+// heirs returns the servers that may be promoted, best first: those that the inventory prefers, the candidate, the slaves.
 func (c Chain) heirs() []Server {
 	var out []Server
 	for _, seat := range []Seat{Candidate, Slave} {
@@ -38,7 +37,7 @@ func (s Server) preference() int {
 	return 0
 }
 
-// target is the server to promote, or the sentence that says why there is none.
+// target returns the server to promote, out of rotation as a last resort, or why there is none.
 func (p *Assessment) target() (*seen, string) {
 	s, why := p.heir()
 	if s == nil && p.masterGone() {
@@ -49,8 +48,8 @@ func (p *Assessment) target() (*seen, string) {
 	return s, why
 }
 
-// heir is the server to promote: of the heirs in rotation that answer, meet the requirements and can get every
-// acknowledged write, the first with the least against it. The sentence says why there is none.
+// heir returns the best server in rotation to promote, or why there is none. It must answer, meet the requirements and be able to get
+// every acknowledged write.
 func (p *Assessment) heir() (*seen, string) {
 	if why := p.tooFewToRevoke(); why != "" {
 		return nil, why
@@ -77,7 +76,7 @@ func (p *Assessment) heir() (*seen, string) {
 	return nil, cmp.Or(join(reasons), "the chain has neither candidate nor slave")
 }
 
-// NoHeir says why the named candidate or slave cannot be promoted without loss, empty when it can.
+// NoHeir returns why the named candidate or slave cannot be promoted without loss, empty when it can.
 func (p *Assessment) NoHeir(name string) string {
 	s := p.seen[name]
 	switch u := p.Barred(name, AsMaster); {
@@ -91,7 +90,7 @@ func (p *Assessment) NoHeir(name string) string {
 	return p.incomplete(s)
 }
 
-// drawback ranks what is against an heir that could be promoted, 0 for nothing.
+// drawback ranks a promotable server by its worst disadvantage. Lower is better, and 0 means none.
 func (p *Assessment) drawback(s *seen) int {
 	name := s.server.Name
 	late, failed := s.stuck() > 0 || s.delayed(), slices.Contains(p.Backoffs.FailedTargets, name)
@@ -111,8 +110,8 @@ func (p *Assessment) drawback(s *seen) int {
 	return 0
 }
 
-// WrittenAtReplicas are transactions that replicas in rotation gave themselves and that the master did not have when it
-// was last seen. The master acknowledged none of them.
+// WrittenAtReplicas returns the transactions that were committed directly on replicas in rotation, and that the master lacked when it was
+// last seen. The master acknowledged none of them.
 func (p *Assessment) WrittenAtReplicas() (set GTIDSet) {
 	master := p.seen[p.master.Name].facts
 	if master == nil || master.Link != nil || !master.Executed.Contains(p.Chain.known()) || master.UUID != p.master.UUID {
@@ -126,20 +125,20 @@ func (p *Assessment) WrittenAtReplicas() (set GTIDSet) {
 	return set.Minus(p.Chain.Burning).Minus(p.Chain.Burned)
 }
 
-// doubted says that the server has GTIDs that were taken out of use while it was away, and has not shown
-// what it holds under them: with rows there, it would as master have what no other server knows.
+// doubted reports whether the server holds GTIDs that were burned while it was away, and have not been read since. If they
+// have rows there, it would as master have data that no other server has.
 func (s *seen) doubted() bool { return !s.facts.Held().Common(s.server.Doubt).Empty() }
 
-// Doubted says so of the named server: it has to show it before it is opened.
+// Doubted reports whether the named server holds GTIDs that were burned while it was away. They must be read before it becomes writable.
 func (p *Assessment) Doubted(name string) bool {
 	s := p.seen[name]
 	return s != nil && s.facts != nil && s.doubted()
 }
 
-// tooFewToRevoke says why acknowledged writes may be out of a failover's reach, empty when they are not.
+// tooFewToRevoke returns why acknowledged writes may be out of a failover's reach, empty when they are not.
 func (p *Assessment) tooFewToRevoke() string { return cmp.Or(p.ackedElsewhere(), p.awaited()) }
 
-// awaited names the ackers without which no promotion is possible, when too few of them answer.
+// awaited names the ackers that a promotion has to wait for if too few answer, or returns "".
 func (p *Assessment) awaited() string {
 	need := p.Chain.RevokeNeeded()
 	var absent []string
@@ -159,7 +158,7 @@ func (p *Assessment) awaited() string {
 		need, len(p.Chain.Ackers))
 }
 
-// absent says why an acker could not be revoked and fed from now, empty when it could.
+// absent returns why a failover could not stop this acker and fetch from it now, or "".
 func (p *Assessment) absent(acker string) string {
 	s := p.seen[acker]
 	switch {
@@ -177,8 +176,7 @@ func (p *Assessment) absent(acker string) string {
 	return ""
 }
 
-// incomplete says what keeps the server from being brought to hold everything
-// that the ackers hold, empty when nothing does.
+// incomplete returns why the server cannot get everything that the ackers hold, or "".
 func (p *Assessment) incomplete(s *seen) string {
 	for _, acker := range p.Chain.Ackers {
 		a := p.seen[acker]
@@ -202,12 +200,11 @@ func (p *Assessment) incomplete(s *seen) string {
 	return ""
 }
 
-// TakenBack is what the server cut off its own binary log, and had committed all the same. No other server can get it,
-// and none has to: nobody acknowledged it.
+// TakenBack returns the GTIDs that a rewind cut from the server's binary log although the server had committed them. No other server can
+// get them, and none needs to: they were never acknowledged.
 func (c Chain) TakenBack(f Facts) GTIDSet { return f.Purged.Common(c.Retired).OfServer(f.UUID) }
 
-// executed is what the survivors in rotation have executed that the server can be fed
-// from, but for those left out.
+// executed returns what the survivors that can feed target have executed, leaving out the servers in but.
 func (p *Assessment) executed(target *seen, but ...*seen) GTIDSet {
 	var set GTIDSet
 	for _, o := range p.feeders(target) {
@@ -218,11 +215,11 @@ func (p *Assessment) executed(target *seen, but ...*seen) GTIDSet {
 	return set
 }
 
-// Reusable says that the server was rebuilt and would give GTIDs again that stood
-// for its errant transactions: it must not be master yet.
+// Reusable reports whether the server was rebuilt and would, as master, reuse the GTIDs of its old errant transactions. It must not
+// be promoted yet.
 func (p *Assessment) Reusable(name string) bool { return !p.givesAgain(name).Empty() }
 
-// givesAgain are the GTIDs that make a server Reusable. What it holds, it does not give.
+// givesAgain returns the retired GTIDs of the server's own UUID that it has not executed, and so would assign again as master.
 func (p *Assessment) givesAgain(name string) GTIDSet {
 	if facts, _ := p.Facts(name); facts != nil { // the journal may not have heard yet that its UUID is a new one
 		return p.Chain.Retired.OfServer(facts.UUID).Minus(facts.Executed)
@@ -233,17 +230,17 @@ func (p *Assessment) givesAgain(name string) GTIDSet {
 	return GTIDSet{}
 }
 
-// LacksBurned says that the server has not received that GTIDs of its own were taken out of use. As master it would give
-// them again.
+// LacksBurned reports whether the server has not yet received the empty transactions that burned GTIDs of its own UUID. As master it would
+// reuse them.
 func (p *Assessment) LacksBurned(name string) bool {
 	facts, _ := p.Facts(name)
 	return facts != nil && !p.Chain.Burned.OfServer(facts.UUID).Minus(facts.Held()).Empty()
 }
 
-// broken says that the server's applier stopped with an error.
+// broken reports whether the server's applier stopped with an error.
 func (s *seen) broken() bool { return s.facts.Link != nil && s.facts.Link.SQLError != "" }
 
-// stuck is how many transactions the server received and cannot apply.
+// stuck counts the transactions that the server received and cannot apply, because its applier failed.
 func (s *seen) stuck() int64 {
 	if !s.broken() {
 		return 0
@@ -251,19 +248,19 @@ func (s *seen) stuck() int64 {
 	return s.facts.Held().Minus(s.facts.Executed).Count()
 }
 
-// pinned says that the server would lose its relay log if it changed its source: it can neither execute nor keep it.
+// pinned reports whether the server would lose its relay log if it changed its source: it can neither execute nor keep it.
 func (s *seen) pinned() bool { return s.stuck() > 0 && !s.facts.Link.Movable() }
 
-// delayed says that the server holds each transaction back on purpose.
+// delayed reports whether the replica has a SOURCE_DELAY.
 func (s *seen) delayed() bool { return s.facts.Link != nil && s.facts.Link.Delay > 0 }
 
-// Stuck says that the named server received transactions that it cannot apply.
+// Stuck reports whether the named server received transactions that it cannot apply.
 func (p *Assessment) Stuck(name string) bool {
 	s := p.seen[name]
 	return s != nil && s.facts != nil && s.stuck() > 0
 }
 
-// Target is the server to promote now, or why there is none.
+// Target returns the server to promote now, or why there is none.
 func (p *Assessment) Target() (string, string) {
 	s, why := p.target()
 	if s == nil {
@@ -272,9 +269,8 @@ func (p *Assessment) Target() (string, string) {
 	return s.server.Name, ""
 }
 
-// Fullest is the heir that answers and holds most of what the master was seen to have committed, for a promotion that
-// accepts loss: one in rotation that meets the requirements, else one that does not, else one in quarantine whose data is
-// sound. Empty when none answers.
+// Fullest chooses the target of a failover that accepts loss: the answering heir with the most transactions. It prefers one in
+// rotation that meets the requirements, then one that does not, then a quarantined one with sound data. It is "" if none answers.
 func (p *Assessment) Fullest() string {
 	best, most, bestRank := "", int64(0), -1
 	for _, heir := range p.Chain.heirs() {
@@ -294,13 +290,13 @@ func (p *Assessment) Fullest() string {
 	return best
 }
 
-// second is the slave that should be the candidate for this master, by what the journal knows.
+// second returns the slave that should be the candidate for this master, by what the journal knows.
 func (c Chain) second(master Server) (Server, bool) {
 	return c.bestSlave(master, func(s Server) bool { return !s.Barred.Has(commits) && s.Suspect == nil && s.Promote != PromoteNever })
 }
 
-// bestSlave is, of the slaves in rotation that may, the first that the inventory prefers, else the first in another zone
-// than the master, else the first.
+// bestSlave returns the best slave in rotation that may accepts: one that the inventory prefers, else one outside the master's zone, else
+// the first.
 func (c Chain) bestSlave(master Server, may func(Server) bool) (best Server, found bool) {
 	for _, s := range c.Servers {
 		if s.Seat == Slave && s.Standing == In && s.Name != master.Name && (!found || s.rankBeside(master) > best.rankBeside(master)) && may(s) {

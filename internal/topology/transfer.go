@@ -20,7 +20,8 @@ const (
 	fasterBy = 2
 )
 
-// fetches says that bytes of a large transaction arrive at the server from the master, or that it began too lately to be measured.
+// fetches reports whether the server is receiving a large transaction from the master, or began too recently for a rate to be
+// measured.
 func (p *Assessment) fetches(s *seen) bool {
 	if !p.receives(s) {
 		return false
@@ -29,13 +30,13 @@ func (p *Assessment) fetches(s *seen) bool {
 	return link.Inflow > 0 || link.Bytes > 0 && !link.Writing && link.Silence < TransferPause
 }
 
-// advances says that an acker which receives from the master gets on: with a large transaction, or with earlier ones that it lacks.
+// advances reports whether an acker makes progress in receiving: a large transaction, or earlier ones that it lacks.
 func (p *Assessment) advances(name string) bool {
 	s := p.seen[name]
 	return p.fetches(s) || !p.keepsUp(s) && s.facts.Link.Silence < TransferPause
 }
 
-// transfer returns the slowest of the ackers that commits wait for, if all that they wait for is on its way; else nil.
+// transfer returns the slowest acker if commits wait only because a large transaction is being transferred, and nil otherwise.
 func (p *Assessment) transfer() (slowest *seen) {
 	if p.Stalled() == 0 {
 		return nil
@@ -56,12 +57,13 @@ func (p *Assessment) transfer() (slowest *seen) {
 	return slowest
 }
 
-// overtook says that the server has received from the master the whole transaction that the acker is still receiving.
+// overtook reports whether the server has received from the master the whole transaction that the acker is still receiving.
 func (p *Assessment) overtook(s, acker *seen) bool {
 	return p.receives(s) && !s.facts.Held().Minus(acker.facts.Held()).OfServer(p.master.UUID).Empty()
 }
 
-// relieve is the rescue during a transfer.
+// relieve returns the change that adds an acker which already has the large transaction that this acker is still receiving, and
+// the reason.
 func (p *Assessment) relieve(acker *seen) (AckerChange, string) {
 	stand := p.nextOf(func(name string) bool {
 		return !p.Chain.IsAcker(name) && p.overtook(p.seen[name], acker) && !p.backsOff(RuleAckersLost, name)
@@ -78,6 +80,7 @@ func (p *Assessment) transferring(acker *seen) string {
 		lasting(p.Stalled()), acker.server.Name, acker.facts.Link.Inflow/1000)
 }
 
+// ackerSlow matches if commits wait for a large transaction to reach the acker, and another replica may be faster.
 func ackerSlow(p *Assessment) (found, bool) {
 	acker := p.transfer()
 	if acker == nil || p.Stalled() < trialAfter || slices.Contains(p.Backoffs.AckerTried, p.master.Name) {
@@ -93,7 +96,8 @@ func ackerSlow(p *Assessment) (found, bool) {
 		p.master.Name)}, other != ""
 }
 
-// onTrial says that the replica goes on following the master, for it may have the transaction before the acker does.
+// onTrial reports whether a replica that is being tried as a faster acker should stay on the master: it may get the large transaction
+// before the acker does.
 func (p *Assessment) onTrial(s *seen) bool {
 	acker := p.transfer()
 	if acker == nil || !s.up() || !p.follows(s, p.master) {

@@ -19,7 +19,7 @@ func ParseVersion(text string) (v Version) {
 // VersionOfID reads a version as the binary log and version comments have it, such as 80406.
 func VersionOfID(id int) Version { return Version{id / 10000, id / 100 % 100, id % 100} }
 
-// ID is the reverse of VersionOfID.
+// ID returns the reverse of VersionOfID.
 func (v Version) ID() int { return v.Major*10000 + v.Minor*100 + v.Patch }
 
 // IsMariaDB reports whether a result of VERSION() is MariaDB's, whose numbers do not compare with MySQL's.
@@ -87,13 +87,13 @@ func (v Version) HasPrivilege(privilege string) bool {
 	return !limited || v.Known() && v.Series().Compare(at.since) >= 0 && (at.until == Series{} || v.Series().Compare(at.until) < 0)
 }
 
-// Series is the release series that the version belongs to.
+// Series returns the release series that the version belongs to.
 func (v Version) Series() Series { return Series{v.Major, v.Minor} }
 
 // Series is a release series of MySQL, such as 8.4. A replica of an older series stops at a statement that it does not know.
 type Series struct{ Major, Minor int }
 
-// SeriesOf is the series of a result of VERSION().
+// SeriesOf returns the series of a result of VERSION().
 func SeriesOf(text string) Series { return ParseVersion(text).Series() }
 
 // Compare is negative if s is older than other, and positive if it is newer.
@@ -103,7 +103,7 @@ func (s Series) Compare(other Series) int {
 
 func (s Series) String() string { return fmt.Sprintf("%d.%d", s.Major, s.Minor) }
 
-// First is the first version of the series.
+// First returns the first version of the series.
 func (s Series) First() Version { return Version{Major: s.Major, Minor: s.Minor} }
 
 // LongTerm is a set of the series with long-term support.
@@ -118,7 +118,7 @@ const (
 
 var longTermSeries = []Series{{8, 0}, {8, 4}, {9, 7}}
 
-// LongTerm is the set that has just the version's series. It is empty for another series, and for a version that is not supported.
+// LongTerm returns the set that has just the version's series. It is empty for another series, and for a version that is not supported.
 func (v Version) LongTerm() LongTerm {
 	if i := slices.Index(longTermSeries, v.Series()); i >= 0 && v.supported() {
 		return 1 << i

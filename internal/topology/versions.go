@@ -9,7 +9,7 @@ import (
 // olderSeries is Version.OlderSeries for results of VERSION(). It runs at every tick, and most chains have one version.
 func olderSeries(a, b string) bool { return a != b && ParseVersion(a).OlderSeries(ParseVersion(b)) }
 
-// version is what the named server ran when it was last seen, empty if it never was.
+// version returns what the named server ran when it was last seen, empty if it never was.
 func (f *Fitness) version(name string) string {
 	if e := f.of(name); e != nil {
 		return e.lasting.version
@@ -26,12 +26,12 @@ func (f *Fitness) newestVersion() (newest string) {
 	return newest
 }
 
-// Older says that the named server runs an older series of MySQL than source: it may stop at what it does not know.
+// Older reports whether the named server runs an older series of MySQL than source: it may stop at what it does not know.
 func (f *Fitness) Older(name, source string) bool {
 	return olderSeries(f.version(name), f.version(source))
 }
 
-// strands says that servers which can follow the master could not follow this heir.
+// strands reports whether promoting heir would leave replicas with an older MySQL series than their master that do not have one now.
 func (p *Assessment) strands(heir string) bool {
 	return slices.ContainsFunc(p.Chain.Servers, func(s Server) bool {
 		return p.Older(s.Name, heir) && !p.IsFallback(s.Name)
@@ -53,7 +53,7 @@ func (p *Assessment) Stranded(master string) string {
 		"it is a way back until a statement stops its applier", join(old), master, p.version(master))
 }
 
-// Mix says which series of MySQL run at which servers. It is empty when that is one.
+// Mix describes which MySQL series runs on which servers. It is empty if all run the same.
 func (f *Fitness) Mix() string {
 	newest, groups := "", []string{}
 	servers := slices.Clone(f.chain.Servers)
@@ -73,7 +73,7 @@ func (f *Fitness) Mix() string {
 	return strings.Join(groups, "; ")
 }
 
-// AwaitsUpgrade says that some server of the chain runs a newer series than the named one.
+// AwaitsUpgrade reports whether some server of the chain runs a newer series than the named one.
 func (f *Fitness) AwaitsUpgrade(name string) bool {
 	return olderSeries(f.version(name), f.newestVersion())
 }

@@ -9,19 +9,19 @@ import (
 // alone. So the acker vouches for its acknowledgements only while the process runs that gave them. The journal names that
 // process, and takes a new one once it has received all that the master had logged after the restart.
 
-// SyncsRelayLog says that what the server has received survives a power loss.
+// SyncsRelayLog reports whether what the server has received survives a power loss.
 func (f Facts) SyncsRelayLog() bool {
 	value, known := f.Settings["sync_relay_log"]
 	return !known || value == "1"
 }
 
-// Vouches says that the server still has everything that it acknowledged. Watchers of earlier releases name no process;
-// the steps of a failover ask again with facts of their own.
+// Vouches reports whether the server still has everything that it acknowledged. Watchers of earlier releases name no process; the
+// steps of a failover ask again with facts of their own.
 func (s Server) Vouches(f Facts) bool {
 	return f.Process == "" || f.Process == s.Process || !s.Unsynced && f.SyncsRelayLog()
 }
 
-// Unvouched says why Vouches is false, in words that follow the server's name.
+// Unvouched returns why the server may have lost writes that it acknowledged, as a phrase that follows its name.
 func (s Server) Unvouched() string {
 	if s.Process == "" {
 		return "does not sync its relay log, and was not yet seen to have caught up with the master"
@@ -29,7 +29,7 @@ func (s Server) Unvouched() string {
 	return "restarted and may have lost the end of its relay log"
 }
 
-// Restarted are the ackers that answer and do not vouch.
+// Restarted returns the ackers that answer but may have lost acknowledged writes in a restart: see Server.Vouches.
 func (p *Assessment) Restarted() []string {
 	var names []string
 	for _, name := range p.Chain.Ackers {
@@ -45,14 +45,14 @@ func (p *Assessment) vouches(name string) bool {
 	return s.facts == nil || s.server.Vouches(*s.facts)
 }
 
-// IsMastersLog says that a server with this UUID and these transactions is the master with all of its data.
+// IsMastersLog reports whether a server with this UUID and these transactions is the master with all of its data.
 func (c Chain) IsMastersLog(uuid string, logged GTIDSet) bool {
 	master, _ := c.At(Master)
 	return uuid == master.UUID && logged.Contains(c.known())
 }
 
-// receipts are what the journal should have as the server's Process and Unsynced. A server outside the acker set has no
-// acknowledgement to answer for, unless a promotion is under way: the next acker acknowledges before the set names it.
+// receipts returns the values that the journal should have for Server.Process and Server.Unsynced. A server outside the acker set
+// has no acknowledgements to vouch for, except during a promotion: the next acker acknowledges before the set names it.
 func (p *Assessment) receipts(s Server, f Facts) (process string, unsynced bool) {
 	free := !p.Chain.IsAcker(s.Name) && !p.Promoting || s.Seat == Master
 	if f.Process != "" && f.Process != s.Process && (free || s.Vouches(f) || p.CaughtUp[s.Name] == f.Process) {
@@ -65,7 +65,7 @@ func (p *Assessment) receipts(s Server, f Facts) (process string, unsynced bool)
 	return s.Process, s.Unsynced || f.Process != "" && !f.SyncsRelayLog()
 }
 
-// ackersVouch is a part of the proof of protection.
+// ackersVouch returns why too few ackers still have all that they acknowledged, or "".
 func (p *Assessment) ackersVouch() string {
 	restarted := p.Restarted()
 	if len(restarted) == 0 || len(p.Chain.Ackers)-len(restarted) >= p.Chain.RevokeNeeded() {
@@ -86,7 +86,8 @@ const (
 	InMemory Promise = "memory"
 )
 
-// Promise is that of the ackers' present settings, empty without semi-sync and while none of them is known.
+// Promise returns whether the ackers have acknowledged writes on disk or only in memory. It is empty without semi-sync, and while no
+// acker's settings are known.
 func (p *Assessment) Promise() Promise {
 	known := slices.DeleteFunc(slices.Clone(p.Chain.Ackers), func(name string) bool {
 		s := p.seen[name]

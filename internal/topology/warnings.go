@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Warning is something about a chain's shape that a person should know, and may have chosen. It changes no verdict.
+// Warning is something about a chain's shape that an operator should know, and may have chosen. It changes no verdict.
 type Warning struct {
 	Check  string `json:"check"`
 	Server string `json:"server,omitempty"`
 	Text   string `json:"text"`
 }
 
-// Warnings are all that hold.
+// Warnings returns all warnings that apply to the chain.
 func (f *Fitness) Warnings() []Warning {
 	var out []Warning
 	master, _ := f.chain.At(Master)
@@ -41,8 +41,8 @@ func (f *Fitness) Warnings() []Warning {
 	return out
 }
 
-// accountWarnings name the missing accounts of each server that may be promoted. Only a promotion names those that log in from the
-// master's own host: packages and monitoring create them there.
+// accountWarnings returns a warning for each promotable server that lacks accounts of the master. Accounts that log in from the
+// master's own host are named only at a promotion: packages and monitoring create them there.
 func (f *Fitness) accountWarnings() (out []Warning) {
 	for _, s := range f.chain.Servers {
 		if s.Seat == Dump || s.Promote == PromoteNever || s.Delay > 0 {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Answer is what a question gets that recent facts may not settle. The values are a wire format.
+// Answer is yes, no or unknown. The values are a wire format.
 type Answer string
 
 // The answers.
@@ -72,6 +72,7 @@ func (p *Assessment) writesAtSilentMaster() Claim {
 	return Claimf(Unknown, "Master %s is %s. Its clients may still reach it.", p.master.Name, m.contacts(p.Watchers))
 }
 
+// writesByFacts says whether writes work at a master with these recent facts.
 func (p *Assessment) writesByFacts(f *Facts) Claim {
 	master := p.master.Name
 	waits := f.Source.On && !p.Chain.Alone()
@@ -96,8 +97,8 @@ func (p *Assessment) writesByFacts(f *Facts) Claim {
 	return Claimf(Yes, "%s is the master.", master)
 }
 
-// enoughAckersAnswer looks past the master's count of its semi-sync clients, which includes one that is far behind, or
-// that froze while nobody wrote.
+// enoughAckersAnswer reports whether enough ackers answer and keep up. The master's own count of semi-sync clients is not used: it
+// includes one that is far behind, or that froze while nobody wrote.
 func (p *Assessment) enoughAckersAnswer(master *Facts) bool {
 	able := 0
 	for _, s := range p.seen {
@@ -109,7 +110,7 @@ func (p *Assessment) enoughAckersAnswer(master *Facts) bool {
 	return able >= max(master.Source.Acks, 1)
 }
 
-// TroubleFor is how long the master has been missed, read-only by hand, or without a commit. It is 0 when none of that is so.
+// TroubleFor returns how long the master has been missed, read-only by hand, or without a commit. It is 0 when none of that is so.
 func (p *Assessment) TroubleFor() Duration {
 	m := p.seen[p.master.Name]
 	if m == nil {
@@ -118,7 +119,7 @@ func (p *Assessment) TroubleFor() Duration {
 	return slices.Max([]Duration{m.unanswered, m.stalled, m.hanging, m.byHand})
 }
 
-// TooFewViews says that less than a majority of the watchers have a fresh view of the master.
+// TooFewViews reports whether less than a majority of the watchers have a fresh view of the master.
 func (p *Assessment) TooFewViews() bool {
 	if p.seen[p.master.Name] == nil {
 		return true

@@ -9,17 +9,17 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// tooOld is the age from which a status probe says nothing about the present. Servers are probed every second.
+// tooOld is the age at which a status probe no longer counts as current. Servers are probed every second.
 const tooOld = 5 * time.Second
 
-// Chain is the last hour of one product. The zero value is empty.
+// Chain records the lag and the commit rate of one product and its servers over the last hour. The zero value is empty.
 type Chain struct {
 	commits commitLog
 	servers map[string]*server
 	whole   Trend
 }
 
-// Trend is the last hour of a server or a product: the lag in seconds, and the transactions per second.
+// Trend holds the last hour's time series of a server or a product: the lag in seconds, and the transactions per second.
 type Trend struct{ Lag, Commits Series }
 
 type server struct {
@@ -34,7 +34,7 @@ type probe struct {
 	at time.Time
 }
 
-// Record adds what the watcher sees now. It is to be called about once a second.
+// Record adds the watcher's current probe results to the time series. Call it about once a second.
 func (c *Chain) Record(chain topology.Chain, view topology.View, now time.Time) {
 	probes := currentProbes(view, now)
 	master, masterAnswers := probes[chain.Master()]
@@ -81,7 +81,7 @@ func currentProbes(view topology.View, now time.Time) map[string]probe {
 	return probes
 }
 
-// keepOnly makes the recorded servers those of the chain.
+// keepOnly adds and drops per-server records, so that they match the servers of the chain.
 func (c *Chain) keepOnly(chain topology.Chain) {
 	if c.servers == nil {
 		c.servers = map[string]*server{}
@@ -101,7 +101,7 @@ func (c *Chain) keepOnly(chain topology.Chain) {
 // SOURCE_DELAY are left out, because their lag would hide that of the others.
 func (c *Chain) Product() Trend { return c.whole }
 
-// Server returns the last hour of the named server. It is empty for a server that was never recorded.
+// Server returns the time series of the named server. They are empty for a server that was never recorded.
 func (c *Chain) Server(name string) Trend {
 	if s := c.servers[name]; s != nil {
 		return s.Trend

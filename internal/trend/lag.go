@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Lag is for how long the master has had a transaction that a replica has not executed. Unlike Seconds_Behind_Source, it also
-// grows while a replication thread is stopped.
+// Lag is the age of the oldest transaction of the master that a replica has not executed. Unlike Seconds_Behind_Source, it also grows while
+// a replication thread is stopped.
 type Lag struct {
 	Age time.Duration
 	// AtLeast says that the replica lacks transactions from before the records begin.
@@ -24,10 +24,10 @@ type mark struct {
 	executed topology.GTIDSet
 }
 
-// maxMarks bounds a commitLog.
+// maxMarks limits the number of samples kept of the master's GTID set.
 const maxMarks = 64
 
-// add notes the master's set. view tells which marks the replicas still need.
+// add appends a sample of the master's GTID set. view shows which older samples the replicas still need.
 func (l *commitLog) add(master probe, view topology.View) {
 	marks := *l
 	for len(marks) > 0 && !master.Executed.Contains(marks[len(marks)-1].executed) { // a failover or a restore took them back
@@ -51,7 +51,7 @@ func (l *commitLog) add(master probe, view topology.View) {
 	*l = marks
 }
 
-// firstMissing returns the index of the oldest mark that executed does not contain, or the number of marks.
+// firstMissing returns the index of the oldest sample that executed does not contain, or the number of samples.
 func (l commitLog) firstMissing(executed topology.GTIDSet) int {
 	i := len(l)
 	for i > 0 && !executed.Contains(l[i-1].executed) {
@@ -60,8 +60,8 @@ func (l commitLog) firstMissing(executed topology.GTIDSet) int {
 	return i
 }
 
-// leastUseful returns the mark whose loss makes the smallest relative error: old marks may be further apart than new ones. The
-// needed ones stay, so that the lag of a stopped replica is exact.
+// leastUseful returns the index of the sample whose removal causes the smallest relative error: old samples may be further apart than new
+// ones. The needed ones stay, so that the lag of a stopped replica is exact.
 func (l commitLog) leastUseful(needed []int) int {
 	found, least := 1, math.Inf(1)
 	newest := l[len(l)-1].at

@@ -16,7 +16,7 @@ type rateMeter struct {
 	rate   reading
 }
 
-// measure takes the latest probe, which may be the same as before.
+// measure returns the commit rate, given the latest probe. That probe may be the same as in the previous call.
 func (m *rateMeter) measure(member topology.Server, p probe) reading {
 	switch apart := p.at.Sub(m.from.at); {
 	case m.from.Facts == nil || apart > tooOld || !sameDuty(m.member, member) || !onlyCommitted(m.from.Facts, p.Facts):
@@ -28,8 +28,8 @@ func (m *rateMeter) measure(member topology.Server, p probe) reading {
 	return m.rate
 }
 
-// sameDuty reports whether the server was master both times or neither, and had data that counts. What a server executes while it
-// is out of rotation may be the replay of a backup.
+// sameDuty reports whether a commit rate between two probes is valid: the server was master both times or neither, and its data
+// counts. What a server executes while it is out of rotation may be the replay of a backup.
 func sameDuty(was, is topology.Server) bool {
 	serves := func(s topology.Server) bool { return s.Standing == topology.In || s.Standing == topology.Maintenance }
 	return (was.Seat == topology.Master) == (is.Seat == topology.Master) && serves(was) && serves(is)

@@ -14,7 +14,7 @@ type reading struct {
 	known bool
 }
 
-// Series is a ring with the highest reading of each step, so that no spike is averaged away. The zero value is empty.
+// Series is a one-hour ring buffer with the highest reading of each time step, so that no spike is averaged away. The zero value is empty.
 type Series struct {
 	peaks [Steps]float32
 	known [Steps]bool

@@ -6,9 +6,9 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// differsAlike says that each difference of the replica is also one of every other replica that was compared there. Then
-// it is probably the master that was changed, outside its binary log. Rows need a second replica as a witness. A whole
-// table needs none: a replica that lacked a replicated one would stop at its next change.
+// differsAlike reports whether every other compared replica has each of this replica's differences too. The master was then probably
+// changed outside its binary log. A row difference needs a second replica to confirm it. A missing or extra table does not: a replica that
+// lacked a replicated table would stop at its next change.
 func (r *Replica) differsAlike(all []*Replica) bool {
 	for name, findings := range r.findings {
 		for _, f := range findings {
@@ -39,7 +39,8 @@ func (r *Replica) compared(name Name) bool {
 	return r.failed == nil && !slices.ContainsFunc(r.findings[name], skipped)
 }
 
-// sameDifference overlooks the row counts of a table without a key, which are taken at another moment for each replica.
+// sameDifference reports whether two findings are equal. It ignores the row counts of a table without a key, which are taken at different
+// moments.
 func sameDifference(a, b journal.TableFinding) bool {
 	if a.Kind == journal.RowsDiffer {
 		a.Detail = b.Detail

@@ -29,7 +29,7 @@ type chunk struct {
 	unequal []*Replica
 }
 
-// chunks compares a table that has a key.
+// chunks compares a table that has a key, chunk by chunk.
 func (c *Comparison) chunks(ctx context.Context, t Table) {
 	size := firstChunk
 	var after Key
@@ -61,7 +61,8 @@ func (c *Comparison) chunks(ctx context.Context, t Table) {
 	}
 }
 
-// nextSize does not shrink a chunk unless it was much too slow: the time of a distant server is not that of its rows.
+// nextSize returns the row count of the next chunk. It shrinks only after a very slow chunk, because the time includes network
+// latency.
 func nextSize(size int, took time.Duration) int {
 	switch {
 	case took < chunkTime:
@@ -72,8 +73,8 @@ func nextSize(size int, took time.Duration) int {
 	return size
 }
 
-// chunk takes the checksums of the next rows at all servers. It ends where the master's rows say, or earlier when a replica
-// has many more.
+// chunk checksums the next size rows on all servers. The master's rows set the chunk's end, unless a replica has many more rows
+// there.
 func (c *Comparison) chunk(ctx context.Context, t Table, after Key, size int) (chunk, error) {
 	fullest := c.Master
 	for range len(c.Replicas) + 1 {
@@ -110,7 +111,7 @@ func (c *Comparison) chunk(ctx context.Context, t Table, after Key, size int) (c
 	return chunk{}, ErrBusy
 }
 
-// throttle rests after the master has read for so long.
+// throttle sleeps after a read of this duration, so that reading takes only Load percent of the time.
 func (c *Comparison) throttle(ctx context.Context, read time.Duration) {
 	retry.Sleep(ctx, read*time.Duration(100-c.Load)/time.Duration(c.Load))
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// Comparison is one run over all tables.
+// Comparison compares all tables of a master with its replicas, once.
 type Comparison struct {
 	Master   Server
 	Replicas []*Replica
@@ -208,7 +208,7 @@ func (c *Comparison) catchUp(ctx context.Context, r *Replica) error {
 	return err
 }
 
-// each does something for all replicas that are still compared, at the same time.
+// each runs do concurrently for all replicas that have not failed.
 func (c *Comparison) each(do func(*Replica)) {
 	var wg sync.WaitGroup
 	for _, r := range c.Replicas {

@@ -46,7 +46,7 @@ func due(state *journal.State, now time.Time) (first *journal.Product) {
 // isJoining reports whether failoverd has yet to bring the server into rotation.
 func isJoining(s topology.Server) bool { return s.Standing == topology.Out }
 
-// refusal says why a comparison can neither begin nor go on, nil when it can.
+// refusal returns why a comparison of the product cannot start or continue, or nil.
 func refusal(p *journal.Product) error {
 	switch {
 	case p == nil:

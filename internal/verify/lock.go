@@ -9,13 +9,13 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// restAfterLock is how many times as long as a lock was held the writers are left alone.
+// restAfterLock sets the wait before the next lock, as a multiple of how long the last one was held.
 const restAfterLock = 4
 
 var errLags = fmt.Errorf("%w, or the replica lags by more than %s", ErrBusy, LockFor/2)
 
-// locked calls read while a row, or without a key the table, cannot change at the master, and the replica has applied its last
-// change. Both must then have the same. What read saw counts only when locked returns nil.
+// locked locks a row at the master (the table if key is nil), waits for the replica to catch up, and calls read. Both servers must
+// then have the same data. What read saw is valid only if the result is nil.
 func (c *Comparison) locked(ctx context.Context, r *Replica, t Table, key Key, read func(context.Context) error) error {
 	retry.Sleep(ctx, time.Until(c.nextLock))
 	began := time.Now()
@@ -40,6 +40,7 @@ func (c *Comparison) locked(ctx context.Context, r *Replica, t Table, key Key, r
 	return err
 }
 
+// applied waits up to LockFor until the replica has applied the master's current position.
 func (c *Comparison) applied(ctx context.Context, r *Replica) error {
 	set, err := c.Master.Position(ctx)
 	if err != nil {

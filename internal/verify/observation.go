@@ -13,6 +13,7 @@ import (
 // observations are what the watchers saw of the servers during a run, by name.
 type observations map[string]observation
 
+// observation is what the watchers saw of one server during a run that may invalidate its result.
 type observation struct {
 	// data changes when the server's data is replaced. It is empty until the server was seen.
 	data string
@@ -30,7 +31,7 @@ func (o observation) incomplete() error {
 	return o.skips
 }
 
-// add takes in one look. What speaks against a server once stays.
+// add records one probe of the chain. A reason to distrust a server stays for the rest of the run.
 func (all observations) add(start topology.Chain, c topology.Case) {
 	assessment := c.Digest()
 	facts := map[string]topology.Facts{}
@@ -65,7 +66,7 @@ func (all observations) add(start topology.Chain, c topology.Case) {
 	}
 }
 
-// see returns why the server cannot be compared, nil when it can.
+// see records the identity of the server's data. It returns an error if that data was replaced or the replica is delayed.
 func (o *observation) see(s topology.Server, f topology.Facts) error {
 	data := f.UUID
 	if f.Clone != nil {

@@ -29,7 +29,7 @@ func NewReplica(name string, server Server) *Replica {
 	return &Replica{name: name, server: server, findings: map[Name][]journal.TableFinding{}}
 }
 
-// Result is what the comparison has proved. incomplete says why the replica cannot count as equal, nil when it can.
+// Result returns the comparison's result for this replica. A non-nil incomplete is a reason why it cannot count as equal.
 func (r *Replica) Result(incomplete error) journal.ComparedReplica {
 	out := journal.ComparedReplica{Server: r.name, Result: journal.DataEqual}
 	for _, err := range []error{incomplete, r.failed} {
@@ -56,17 +56,18 @@ func (r *Replica) begin(name Name) {
 	r.skips, r.edge = false, ""
 }
 
-// reads says whether the rows of the present table are compared.
+// reads reports whether the rows of the current table are still being compared.
 func (r *Replica) reads() bool { return r.failed == nil && !r.skips }
 
-// skip gives up the rest of the present table, unless err is nil.
+// skip marks the rest of the current table as not compared, unless err is nil.
 func (r *Replica) skip(name Name, err error) {
 	if err != nil && r.reads() {
 		r.findings[name], r.skips = append(r.findings[name], notCompared(name, err)), true
 	}
 }
 
-// differs notes a range of rows. It widens the latest range of that kind when it joins it, or when the table has too many.
+// differs records a range of differing rows. It extends the latest range of that kind if joins is set or the table has too many
+// findings.
 func (r *Replica) differs(t Table, kind journal.FindingKind, first, last Key, joins bool) {
 	found := r.findings[t.Name]
 	for i, f := range slices.Backward(found) {

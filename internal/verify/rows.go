@@ -19,7 +19,7 @@ type mismatch struct {
 	last  bool
 }
 
-// fewRows are cheaper to read one by one than with their chunk.
+// fewRows is the number of mismatches up to which reading them one by one is cheaper than reading their chunk again.
 const fewRows = 20
 
 // rows finds the rows that differ in a chunk whose checksums did not match.
@@ -52,6 +52,7 @@ func (c *Comparison) rows(ctx context.Context, r *Replica, t Table, ch chunk) er
 	return nil
 }
 
+// readRows reads a chunk's row checksums at the master and the replica, and returns the rows that do not match.
 func (c *Comparison) readRows(ctx context.Context, r *Replica, t Table, ch chunk) ([]mismatch, error) {
 	limit := ch.limit + largestChunk // rows may have been inserted since
 	began := time.Now()
@@ -68,8 +69,8 @@ func (c *Comparison) readRows(ctx context.Context, r *Replica, t Table, ch chunk
 	return mismatches(master, replica), nil
 }
 
-// trim takes the rows that prove equal off both ends of a run. What it returns begins and ends with a proved difference,
-// also after an error.
+// trim removes rows that prove equal from both ends of a run of mismatches. The result begins and ends with a proved difference,
+// even after an error.
 func (c *Comparison) trim(ctx context.Context, r *Replica, t Table, run []mismatch) ([]mismatch, error) {
 	for ; len(run) > 0; run = run[1:] {
 		differs, err := c.rowDiffers(ctx, r, t, run[0].key)
@@ -92,7 +93,7 @@ func (c *Comparison) trim(ctx context.Context, r *Replica, t Table, run []mismat
 	return run, nil
 }
 
-// rowDiffers decides about one row. It is locked only when it does not match without a lock.
+// rowDiffers reports whether one row differs between master and replica. It locks the row only if an unlocked read does not match.
 func (c *Comparison) rowDiffers(ctx context.Context, r *Replica, t Table, key Key) (bool, error) {
 	differs, err := withRetries(ctx, c.Timeout, func() (bool, error) {
 		master, err := c.Master.Row(ctx, t, key)
@@ -117,7 +118,8 @@ func (c *Comparison) rowDiffers(ctx context.Context, r *Replica, t Table, key Ke
 	return differs, nil
 }
 
-// mismatches needs no order of keys, which only the server's collations know.
+// mismatches returns the rows that are missing, different or extra at the replica. It does not rely on key order, which depends on the
+// server's collations.
 func mismatches(master, replica []Row) (out []mismatch) {
 	hashes := make(map[string]string, len(replica))
 	for _, row := range replica {
@@ -141,7 +143,7 @@ func mismatches(master, replica []Row) (out []mismatch) {
 	return out
 }
 
-// common keeps the rows that matched in neither of two reads.
+// common returns the mismatches that both of two reads found.
 func common(first, second []mismatch) []mismatch {
 	in := map[string]bool{}
 	for _, m := range first {
@@ -150,7 +152,8 @@ func common(first, second []mismatch) []mismatch {
 	return slices.DeleteFunc(second, func(m mismatch) bool { return !in[m.key.id()] })
 }
 
-// runs groups neighbouring rows of one kind. Each run costs two locks, so the last of a kind takes the rest when there are many.
+// runs groups adjacent mismatches of one kind. Each group costs two locks, so when there are many groups, the last of a kind takes
+// the rest.
 func runs(all []mismatch) (out [][]mismatch) {
 	latest := map[journal.FindingKind]int{}
 	for _, m := range all {

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// run is a Comparison of a chain that may change under it.
+// run is a running Comparison, together with the state that detects changes of the chain meanwhile.
 type run struct {
 	Comparison
 	watcher Watcher
@@ -26,7 +26,7 @@ type run struct {
 
 const (
 	watchEvery = 100 * time.Millisecond
-	// askTimeout bounds a look at the servers, and the commit of the result.
+	// askTimeout limits a probe of the servers, and the commit of the result.
 	askTimeout = 10 * time.Second
 )
 
@@ -34,6 +34,7 @@ func (r *run) running() *Running {
 	return &Running{Began: r.began, Actor: r.order.Actor, Progress: r.Progress()}
 }
 
+// compare opens the servers, runs the comparison while it observes the chain, and returns the result.
 func (r *run) compare(ctx context.Context, open func(topology.Server) Server) journal.Verification {
 	r.seen = observations{}
 	r.observe(ctx, true)
@@ -111,7 +112,7 @@ func (r *run) result(stopped error) journal.Verification {
 	return v
 }
 
-// record commits the result, also that of a run which was cancelled.
+// record commits the result to the journal, even for a cancelled run.
 func (r *run) record(ctx context.Context, v journal.Verification) error {
 	if errors.Is(context.Cause(ctx), ErrNotLeading) {
 		return ErrNotLeading

@@ -41,7 +41,7 @@ type Server interface {
 	Close()
 }
 
-// Snapshot is a table at one moment.
+// Snapshot is a consistent read view of one table.
 type Snapshot interface {
 	// Sum reads the table and ends the snapshot.
 	Sum(ctx context.Context) (Sum, error)

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Service runs the comparisons of the watcher that leads, at most one for each product.
+// Service runs comparisons on the leading watcher, at most one for each product.
 type Service struct {
 	Watcher Watcher
 	// Open does not connect yet.
@@ -27,7 +27,7 @@ type Service struct {
 	wg   sync.WaitGroup
 }
 
-// Watcher is what the leader knows.
+// Watcher gives a Service the leader's state, its view of the servers, and its journal.
 type Watcher interface {
 	State() *journal.State
 	// Case is what the watchers see of a chain. With look they examine the servers first.
@@ -109,7 +109,7 @@ func (s *Service) Start(ctx context.Context, p *journal.Product, o Order) (_ *Ru
 	return s.runs[p.Chain.Product].running(), started, nil
 }
 
-// start needs the lock.
+// start runs a comparison in the background. The caller holds s.mu.
 func (s *Service) start(ctx context.Context, chain topology.Chain, o Order) {
 	ctx, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	r := &run{watcher: s.Watcher, chain: chain, order: o, began: time.Now().UTC(), stop: stop}

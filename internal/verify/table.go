@@ -9,12 +9,12 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// Name is that of a table.
+// Name is a table's name with its database.
 type Name struct{ Database, Table string }
 
 func (n Name) String() string { return sqltext.Identifier(n.Database, n.Table) }
 
-// Listing is what the list of tables says of one.
+// Listing is a table's entry in the result of Server.Tables.
 type Listing struct {
 	// Created changes when another table takes the name. It is not the same at two servers.
 	Created string
@@ -48,7 +48,7 @@ type Column struct {
 
 func (t Table) exists() bool { return len(t.Definition) > 0 }
 
-// unchanged says whether two looks at one server saw the same table.
+// unchanged reports whether two probes of one server saw the same table with the same definition.
 func (t Table) unchanged(later Table) bool {
 	return t.Created == later.Created && slices.Equal(t.Definition, later.Definition) && slices.Equal(t.Indexes, later.Indexes)
 }
@@ -71,7 +71,7 @@ func (t Table) against(replica Table) *journal.TableFinding {
 	return f
 }
 
-// contrast names the first line that each side has alone.
+// contrast describes the first definition line that only the master has, and the first that only the replica has.
 func contrast(master, replica []string) string {
 	var parts []string
 	alone := func(who string, has, other []string) {
@@ -95,7 +95,7 @@ func (t Table) keyNames() string {
 // Key has a value for each column of a table's key.
 type Key []Value
 
-// Value is a value of a key: exact for SQL, and short for people.
+// Value is one column of a Key, as an exact SQL literal and as a short text for display.
 type Value struct{ SQL, Text string }
 
 func (k Key) String() string {
@@ -106,7 +106,7 @@ func (k Key) String() string {
 	return tuple(texts)
 }
 
-// id is the same for keys that are the same, byte for byte.
+// id returns a map key that is equal for byte-identical keys.
 func (k Key) id() string {
 	var id strings.Builder
 	for _, v := range k {

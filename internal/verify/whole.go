@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// whole compares a table without a key in one piece. Its rows may be alike, so a match proves nothing unless both snapshots
-// are of one moment. The lock ends before they are read.
+// whole compares a table without a key by one checksum. It may have duplicate rows, so a match proves nothing unless both
+// snapshots are of the same moment. The lock ends before they are read.
 func (c *Comparison) whole(ctx context.Context, t Table) {
 	rows := 0
 	for _, r := range c.Replicas {
@@ -33,6 +33,7 @@ func (c *Comparison) whole(ctx context.Context, t Table) {
 
 type sums struct{ master, replica Sum }
 
+// snapshots opens a snapshot of a table on master and replica under one lock, and returns both checksums.
 func (c *Comparison) snapshots(ctx context.Context, r *Replica, t Table) (got sums, err error) {
 	var master, replica Snapshot
 	err = c.locked(ctx, r, t, nil, func(ctx context.Context) (err error) {

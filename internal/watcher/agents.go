@@ -11,37 +11,37 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Guards are the guards of database servers that poll this watcher.
+// Guards gives access to the guards that poll this watcher. A guard is the agent beside mysqld that can kill or restart it.
 type Guards interface {
-	// Guarded names the servers of a chain whose guards can be given an order.
+	// Guarded names the servers of a chain whose guards are reachable and can kill mysqld.
 	Guarded(chain topology.Chain) []string
-	// RelayLogFull is Environment's.
+	// RelayLogFull names the servers that have no disk space for their relay log.
 	RelayLogFull(chain topology.Chain) []string
-	// GuardFaults is Environment's.
+	// GuardFaults says which servers their guards cannot restart, and why.
 	GuardFaults(chain topology.Chain) promote.GuardFaults
-	// Kill is promote.World's.
+	// Kill asks the server's guard to kill mysqld.
 	Kill(ctx context.Context, s topology.Server, why string) error
 }
 
-// DumpServices are those that report to this watcher.
+// DumpServices gives access to what the dump services (backup daemons) have reported to this watcher.
 type DumpServices interface {
 	// Backups is what is known of a product's dump service at this time.
 	Backups(product string, now time.Time) topology.Backups
 }
 
-// Stops are the servers that have announced their stop to this watcher.
+// Stops tells which servers have announced a shutdown of mysqld to this watcher.
 type Stops interface {
-	// Stopping is topology.Case.Stopping.
+	// Stopping returns the mysqld processes that are about to stop, by server.
 	Stopping(product string) map[string]string
 }
 
-// Followers are the web servers that ask this watcher for announcements. The methods are promote.World's.
+// Followers warns web servers of a switchover, or withdraws the warning. See promote.World.
 type Followers interface {
 	AnnounceSwitchover(ctx context.Context, product string, epoch uint64) string
 	WithdrawSwitchover(product string, epoch uint64)
 }
 
-// noAgents stands for all of these until SetAgents is called.
+// noAgents is the no-op Guards, DumpServices, Stops and Followers that a watcher uses until SetAgents is called.
 type noAgents struct{}
 
 func (noAgents) Guarded(topology.Chain) []string { return nil }
@@ -60,7 +60,7 @@ func (noAgents) AnnounceSwitchover(context.Context, string, uint64) string { ret
 
 func (noAgents) WithdrawSwitchover(string, uint64) {}
 
-// SetAgents tells the watcher of those who act for it on other hosts. Call it before Run and Case.
+// SetAgents connects the watcher to its guards, dump services, stop notices and web servers. Call it before Run and Case.
 func (w *Watcher) SetAgents(guards Guards, dumps DumpServices, stops Stops, followers Followers) {
 	w.guards, w.dumps, w.stops, w.followers = guards, dumps, stops, followers
 }
@@ -77,11 +77,11 @@ func (a *around) GuardFaults(chain topology.Chain) promote.GuardFaults {
 
 func (a *around) Backups(product string) topology.Backups { return a.w.dumps.Backups(product, a.Now()) }
 
-// guardedEvery is the time between two ticks while a master with a guard is about to count as frozen.
+// guardedEvery is the controller's tick interval while a master that has a guard is silent, and may be frozen.
 const guardedEvery = 50 * time.Millisecond
 
-// noteSilence notes whether a master with a guard has just gone silent. The rule master-frozen needs the replicas' facts of
-// this very moment, so the chain is probed and judged more often then, until the master counts as dead without its guard.
+// noteSilence speeds up probes and ticks when a master that has a guard stops answering, until the policy's DeadAfter. The rule
+// master-frozen needs current facts from the replicas.
 func (m *Controller) noteSilence(c *topology.Assessment, v topology.Verdict) {
 	master := c.Chain.Master()
 	if !slices.Contains(c.Guarded, master) || v.Rule != topology.RuleMasterSuspect && !c.Missed(master) {
@@ -92,7 +92,8 @@ func (m *Controller) noteSilence(c *topology.Assessment, v topology.Verdict) {
 	m.hurries = c.Now.Sub(m.silentSince).Abs() < c.Chain.Policy.DeadAfter.Std()
 }
 
-// NextTick is the time until the next tick, given the usual one. Only the goroutine that calls Tick may ask.
+// NextTick returns the time until the next tick: usual, or less while the master is silent or throttled. Only Tick's goroutine may call
+// it.
 func (m *Controller) NextTick(usual time.Duration) time.Duration {
 	if m.hurries {
 		return min(usual, guardedEvery)

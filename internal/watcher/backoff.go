@@ -15,22 +15,22 @@ var (
 )
 
 const (
-	// personBackoff is for what only a person can resolve: each try costs journal entries.
+	// personBackoff is the retry delay for a failure that only an operator can fix. Each try costs journal entries.
 	personBackoff = time.Hour
 	// reconnectBackoff is how long ackers are not reconnected again: a large transaction would never get through.
 	reconnectBackoff = 10 * time.Minute
-	// trialBackoff is how long no other line to the master is tried after one was not faster.
+	// trialBackoff is how long no other semi-sync replica is tried after a swap for a faster one did not help.
 	trialBackoff = time.Minute
 )
 
-// backoff keeps something from being tried over and over.
+// backoff records until when a failed action is not retried, and why it failed.
 type backoff struct {
 	until time.Time
 	pause time.Duration
 	why   string // what failed
 }
 
-// backoffs has the times behind the fields of topology.Backoffs.
+// backoffs holds a controller's retry delays for repairs, failover targets and ackers. See topology.Backoffs.
 type backoffs struct {
 	repairs map[topology.Backoff]backoff
 	// These are by server.
@@ -49,8 +49,8 @@ func (b backoffs) at(now time.Time) topology.Backoffs {
 	return all
 }
 
-// findingsAt returns only the backoffs that say something about the servers. A verdict made with these still names a fault whose
-// repair has to wait.
+// findingsAt returns only the active backoffs that describe a server's state. A verdict made with these still names a fault whose repair
+// is delayed.
 func (b backoffs) findingsAt(now time.Time) topology.Backoffs {
 	return topology.Backoffs{FailingAppliers: inForce(b.failingAppliers, now), AckersReconnected: inForce(b.ackersReconnected, now),
 		AckerTried: inForce(b.ackerTried, now)}
@@ -95,7 +95,7 @@ func (m *Controller) backOffFailed(plan promote.Plan, why string) {
 	m.asks = false
 }
 
-// backOffAccepted keeps a rescue from being repeated or undone at once.
+// backOffAccepted starts the backoffs that keep a just-accepted repair of the semi-sync replicas from being repeated or undone at once.
 func (m *Controller) backOffAccepted(plan promote.Plan, chain topology.Chain) {
 	switch master := chain.Master(); plan.Rule {
 	case topology.RuleAckersStuck:
@@ -110,7 +110,7 @@ func (m *Controller) backOffAccepted(plan promote.Plan, chain topology.Chain) {
 	}
 }
 
-// backOffRaisingAcks has the master keep to fewer acknowledgements for a while, for twice as long each time soon after the last.
+// backOffRaisingAcks delays raising the master's semi-sync acknowledgement count again. The delay doubles if it recurs soon.
 func (m *Controller) backOffRaisingAcks(master string) {
 	now, last := m.env.Now(), m.backoffs.acksLowered[master]
 	pause := raiseAcksBackoff.First

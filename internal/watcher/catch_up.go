@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// debt is what an acker that restarted has to receive before it vouches again: all that the master had logged after the
-// new process was seen. That includes commits which the old process acknowledged and the master has not finished.
+// debt is the GTID set that a restarted semi-sync replica must receive before it is trusted again: all that the master had logged
+// after the new process was seen. That includes commits which the old process acknowledged and the master has not finished.
 type debt struct {
 	process string
 	epoch   uint64
@@ -17,10 +17,11 @@ type debt struct {
 	askedAt time.Time
 }
 
-// debtEvery is the time between two questions to the master. A master that crashed may have lost what it had not synced.
+// debtEvery is how often a restarted replica's catch-up target is reread from the master, which may lose unsynced commits in a
+// crash.
 const debtEvery = 2 * time.Second
 
-// caughtUp names the processes of restarted ackers that have received their debt, by server.
+// caughtUp returns the restarted semi-sync replicas that have received their catch-up target: the mysqld process, by server name.
 func (m *Controller) caughtUp(ctx context.Context, c *topology.Assessment) map[string]string {
 	var paid map[string]string
 	for _, name := range c.Restarted() {

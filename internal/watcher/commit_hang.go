@@ -6,12 +6,12 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// hangingAfter is how long a session has been in its commit when Facts.HangingCommits counts it.
+// hangingAfter is how long a session must have been committing to count in Facts.HangingCommits.
 const hangingAfter = 5 * time.Second
 
-// withoutPassingCommits counts no hanging commit at a server that has committed since the probe before. MySQL shows only how old a
-// session's statement is, and for an applier how old its transaction is, so a probe can meet an old one in a commit that takes no time.
-// Commits that wait for an acknowledgement stay counted: behind a slow line, some end while others wait.
+// withoutPassingCommits returns the facts (is) without hanging commits if the server has committed since the previous probe (was). MySQL
+// shows only the age of a statement, or of an applier's transaction, so an old one can be caught in an instant commit. Commits that wait
+// for an acknowledgement stay counted: on a slow network, some end while others wait.
 func withoutPassingCommits(was, is *topology.Facts) *topology.Facts {
 	if was == nil || is.HangingCommits == 0 || is.Source.Waiting > 0 || was.Executed.Equal(is.Executed) {
 		return is
@@ -21,14 +21,14 @@ func withoutPassingCommits(was, is *topology.Facts) *topology.Facts {
 	return &moved
 }
 
-// commitHang finds the first commit that hung at a master from its status probes alone, so it needs no write probe.
+// commitHang tracks since when commits hang at a master. It uses status probes alone, so it needs no write probe.
 type commitHang struct {
 	since time.Time // zero while no commit hangs
 	// movedAt is when the latest probe began that saw a new commit.
 	movedAt time.Time
 }
 
-// looked takes the facts of a probe and those of the one before, which are nil for the first.
+// looked updates the start of the hang from the latest probe (is) and the previous one (was), which is nil at first.
 func (h *commitHang) looked(was, is *topology.Facts, wasAt, at time.Time) {
 	moved := was != nil && !was.Executed.Equal(is.Executed)
 	if moved {

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Environment is what a controller needs of the world around it. The watcher and the
-// simulator implement it.
+// Environment gives a Controller its clock, the journal, probe results and access to the servers. The watcher and the simulator implement
+// it.
 type Environment interface {
 	// Now is the local clock.
 	Now() time.Time
@@ -21,20 +21,20 @@ type Environment interface {
 	Product(name string) (journal.Product, bool)
 	// Watchers is how many watchers vote.
 	Watchers() int
-	// Views returns the latest view of each watcher that can be asked. With look, all of them examine the servers again
+	// Views returns the latest view of each watcher that can be asked. With look, all of them probe the servers again
 	// first, at the same time.
 	Views(ctx context.Context, product string, look bool) []topology.View
 	// Published says whether the newest published document shows the chain as it is.
 	Published(chain topology.Chain) bool
-	// Guarded names the servers whose guards can be given an order.
+	// Guarded names the servers whose guards are reachable and can kill mysqld.
 	Guarded(chain topology.Chain) []string
-	// RelayLogFull is topology.Case.RelayLogFull.
+	// RelayLogFull names the servers that have no disk space for their relay log.
 	RelayLogFull(chain topology.Chain) []string
 	// GuardFaults says which servers their guards cannot restart.
 	GuardFaults(chain topology.Chain) promote.GuardFaults
 	// Backups is what the product's dump service reported.
 	Backups(product string) topology.Backups
-	// Stopping is topology.Case.Stopping.
+	// Stopping returns the mysqld processes that are about to stop, by server.
 	Stopping(product string) map[string]string
 	// Propose commits a command. Errors: journal.ErrStale when the state changed in the meantime
 	// and nothing changed; others mean that the outcome is unknown.
@@ -46,8 +46,8 @@ type Environment interface {
 	Before(ctx context.Context, p journal.Product) error
 }
 
-// Controller is the leader's thinking about one chain: judge, plan, accept, run. It
-// holds nothing that another leader would need.
+// Controller is the leader's control loop for one chain: it evaluates the rules, then makes, commits and runs plans. It holds no state
+// that another leader would need.
 type Controller struct {
 	product string
 	env     Environment
@@ -85,26 +85,26 @@ type Controller struct {
 	rolling rollingWait
 }
 
-// guarded is what the tick that is under way judged an open plan with, for Urgent.
+// guarded holds the backoffs and the settle time with which the running tick judged the open plan, so that Urgent can use the same.
 type guarded struct {
 	backoffs  topology.Backoffs
 	settledAt time.Time
 }
 
-// mark is what the master was seen to have committed, and when it last grew.
+// mark is the GTID set that the master was seen to have committed, and when it last grew.
 type mark struct {
 	set   topology.GTIDSet
 	since time.Time
 }
 
-// Event is one line about what a controller does, for the log.
+// Event is one log line about what a controller does.
 type Event struct {
 	Phrase string
 	Fields []any // key, value, key, value
 	Warn   bool
 }
 
-// Status is the state of a controller, for people.
+// Status is a controller's latest verdict, and what it waits for, for display.
 type Status struct {
 	Verdict topology.Verdict `json:"verdict"`
 	// Would is what failoverd would do if it were allowed to, empty when it is.
@@ -127,22 +127,21 @@ func NewController(product string, around Environment, say func(Event)) *Control
 	return m
 }
 
-// Settled tells a new controller when the chain was last changed, so that what was seen since
-// counts. While a plan is open an earlier leader may have changed it at any time.
+// Settled tells a new controller when the chain last changed, so that later probe results count. It is ignored while a plan is open,
+// because an earlier leader may have changed the chain at any time.
 func (m *Controller) Settled(at time.Time) {
 	if p, ok := m.env.Product(m.product); ok && p.Open == nil {
 		m.settledAt = at
 	}
 }
 
-// Quiet puts off what a new controller does though nothing is wrong: it makes a session on each
-// server, and has the journal note what the master committed. Hundreds of controllers that did
-// so at once cost the leader its office.
+// Quiet postpones a new controller's work on a healthy chain: opening sessions and storing the high-water mark. Hundreds of
+// controllers doing so at once would make the leader lose its leadership.
 func (m *Controller) Quiet(until time.Time) {
 	m.quietUntil, m.highWaterAt = until, until.Add(-highWaterEvery)
 }
 
-// Status returns what the latest tick thought. Any goroutine may ask.
+// Status returns the result of the latest tick. It is safe for concurrent use.
 func (m *Controller) Status() Status {
 	if s := m.status.Load(); s != nil {
 		return *s
@@ -150,8 +149,7 @@ func (m *Controller) Status() Status {
 	return Status{}
 }
 
-// Tick looks at the chain once and does what is to be done, through to the end of
-// a plan. It reports whether the next tick should follow at once.
+// Tick evaluates the chain once and runs any due plan to its end. It reports whether the next tick should follow at once.
 func (m *Controller) Tick(ctx context.Context) (again bool, err error) {
 	if again, err = m.tend(ctx); again || err != nil { // a failover or a repair always goes first
 		return again, err
@@ -159,7 +157,7 @@ func (m *Controller) Tick(ctx context.Context) (again bool, err error) {
 	return m.roll(ctx)
 }
 
-// tend continues the open plan, or makes the one that the rules ask for.
+// tend continues the open plan, or evaluates the rules and starts the plan that they call for.
 func (m *Controller) tend(ctx context.Context) (again bool, err error) {
 	p, ok := m.env.Product(m.product)
 	if !ok {
@@ -231,12 +229,10 @@ func (m *Controller) tend(ctx context.Context) (again bool, err error) {
 	return true, nil
 }
 
-// brakeRest is how long a failover that was braked is not asked for again: each
-// time costs the journal an entry.
+// brakeRest is the delay before a failover that the global brake blocked is proposed again. Each try costs a journal entry.
 const brakeRest = 2 * time.Second
 
-// skip records a failover that is due and is not done, once for each kind of reason. So a person finds the reason in the
-// history later.
+// skip records in the history why a due failover was not run, once for each kind of reason.
 func (m *Controller) skip(ctx context.Context, c *topology.Assessment, v topology.Verdict, kind, because string) error {
 	switch {
 	case v.Row().BlocksFailover != "":
@@ -258,7 +254,7 @@ func (m *Controller) skip(ctx context.Context, c *topology.Assessment, v topolog
 	return nil
 }
 
-// accept commits a plan. The next tick runs it.
+// accept commits a plan to the journal. The next tick runs it.
 func (m *Controller) accept(ctx context.Context, plan promote.Plan) error {
 	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: plan.Actor, Accept: &plan})
 	if err != nil {
@@ -269,8 +265,8 @@ func (m *Controller) accept(ctx context.Context, plan promote.Plan) error {
 	return nil
 }
 
-// statusVerdict is what to say of a chain whose repair failed a moment ago: the
-// next rule that fits may be why it failed, and is no less true meanwhile.
+// statusVerdict returns the verdict to display. While v's repair is in backoff, that is the next matching rule, which may be why the
+// repair failed; the string then describes the failure.
 func (m *Controller) statusVerdict(c *topology.Assessment, v topology.Verdict) (*topology.Assessment, topology.Verdict, string) {
 	r, ok := m.backoffs.repairs[topology.Backoff{Rule: v.Rule, Server: v.Server}]
 	if !ok || !c.Now.Before(r.until) {
@@ -288,7 +284,7 @@ func (m *Controller) statusVerdict(c *topology.Assessment, v topology.Verdict) (
 	return c, v, waiting
 }
 
-// Gather puts together what there is to judge one product by.
+// Gather collects everything that the failover rules need to judge a product. With anew, the watchers probe the servers first.
 func Gather(ctx context.Context, around Environment, p journal.Product, anew bool) topology.Case {
 	c := topology.Case{
 		Chain:     p.Chain,
@@ -305,15 +301,14 @@ func Gather(ctx context.Context, around Environment, p journal.Product, anew boo
 	return c
 }
 
-// gather is Gather for a controller, which knows when it last changed something.
+// gather collects what the failover rules need to judge a product, including the time since settledAt, the chain's last change.
 func gather(ctx context.Context, around Environment, p journal.Product, anew bool, settledAt time.Time) topology.Case {
 	c := Gather(ctx, around, p, anew)
 	c.Settled = topology.Duration(max(c.Now.Sub(settledAt), 1))
 	return c
 }
 
-// look gathers and digests what there is to judge by, with the high-water mark
-// that this controller has.
+// look collects and evaluates the chain's probe results, with this controller's high-water mark. With anew, it probes first.
 func (m *Controller) look(ctx context.Context, p journal.Product, anew bool) *topology.Assessment {
 	gathered := gather(ctx, m.env, p, anew, m.settledAt)
 	gathered.Backoffs = m.backoffs.findingsAt(gathered.Now)
@@ -324,10 +319,9 @@ func (m *Controller) look(ctx context.Context, p journal.Product, anew bool) *to
 	return c
 }
 
-// Urgent says whether what came up since the tick began is worth more than the open
-// plan that it is busy with. It is judged as the controller's own ticks judge: a tick ended
-// for less would never give the plan up. Any goroutine may ask. around is not the
-// controller's own, which takes each question for a sign that the controller gets on.
+// Urgent reports whether a problem has come up that outranks the open plan which the tick is running. It judges exactly as a tick does, or
+// the interrupted tick would never abort the plan. Any goroutine may call it. Pass an Environment other than the controller's own, which
+// counts each call as the controller's progress.
 func (m *Controller) Urgent(ctx context.Context, around Environment) bool {
 	with := m.guarded.Load()
 	p, ok := around.Product(m.product)
@@ -341,9 +335,8 @@ func (m *Controller) Urgent(ctx context.Context, around Environment) bool {
 	return course != promote.GoOn && course != promote.GiveWay
 }
 
-// learnHighWater takes what the master itself shows as committed: it is acknowledged, so no later master may lack it. A
-// master that lacks some of the mark has lost data, or may have while no other server can be asked. What it has instead
-// does not count.
+// learnHighWater raises the high-water mark to the master's executed GTIDs: they are acknowledged, so no later master may lack them. It
+// ignores a master that lacks part of the mark, or may have lost data while no other server can be asked.
 func (m *Controller) learnHighWater(c *topology.Assessment) {
 	facts, _ := c.Facts(c.Chain.Master())
 	if facts == nil || !facts.Open() || !facts.Source.On || m.highWater.Contains(facts.Executed) {
@@ -359,9 +352,8 @@ func (m *Controller) setHighWater(set topology.GTIDSet) {
 	m.mark.Store(&mark{set, m.env.Now()})
 }
 
-// Measure puts into a case what the master was seen to have committed, which is
-// fresher than the journal's mark, and how long that is known; and which server is being restored.
-// Any goroutine may ask.
+// Measure adds to c what only the controller knows: its newer high-water mark, that mark's age, and the state of restores. Any
+// goroutine may call it.
 func (m *Controller) Measure(c *topology.Case) {
 	m.mark.Load().measure(c)
 	m.measureBackups(c)
@@ -371,8 +363,7 @@ func (known *mark) measure(c *topology.Case) {
 	c.Chain.HighWater, c.MarkAge = c.Chain.HighWater.Union(known.set), topology.Duration(max(c.Now.Sub(known.since), 1))
 }
 
-// highWaterEvery is how often the mark goes to the journal. The leader's own is
-// fresher; the journal's protects against a new leader that saw nothing.
+// highWaterEvery is how often the high-water mark is stored in the journal, where it protects a new leader that has seen nothing yet.
 const highWaterEvery = 5 * time.Second
 
 func (m *Controller) raiseHighWater(ctx context.Context, c *topology.Assessment) error {
@@ -389,7 +380,7 @@ func (m *Controller) raiseHighWater(ctx context.Context, c *topology.Assessment)
 	return nil
 }
 
-// note keeps the status and says so when it changed.
+// note stores the controller's status, and logs the verdict if it has changed.
 func (m *Controller) note(c *topology.Assessment, v topology.Verdict, waiting string) {
 	would := ""
 	if may, why := c.Chain.MayAct(c.Now, v.Action); !may && v.Action != topology.None && v.Action != topology.Alert &&

@@ -169,7 +169,7 @@ func TestAnEmptiedMasterRaisesNoMark(t *testing.T) {
 	assert.True(t, controller.highWater.Empty())
 }
 
-// TestTheUUIDOfAServerWithoutDataStays until its data was copied again: it tells the rules that the present data was
+// TestTheUUIDOfAServerWithoutDataStays: it tells the rules that the present data was
 // written in a new data directory.
 func TestTheUUIDOfAServerWithoutDataStays(t *testing.T) {
 	for _, c := range []struct {
@@ -188,7 +188,7 @@ func TestTheUUIDOfAServerWithoutDataStays(t *testing.T) {
 	}
 }
 
-// TestAFailoverThatIsHeldBackIsInTheHistory, whatever the reason: people will ask why nothing happened.
+// TestAFailoverThatIsHeldBackIsInTheHistory: operators will ask why nothing happened.
 func TestAFailoverThatIsHeldBackIsInTheHistory(t *testing.T) {
 	for _, name := range []string{"master-dead-far-behind/nothing-received-for-hours", "master-dead-no-target/candidate-refused-too"} {
 		c := caseOf(t, name)

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Peers asks the other watchers.
+// Peers fetches the other watchers' views (probe results).
 type Peers interface {
 	// Others are the names of the other watchers.
 	Others() []string
@@ -19,7 +19,7 @@ type Peers interface {
 	Views(ctx context.Context, watcher string, products []string, look bool) ([]topology.View, error)
 }
 
-// exchange keeps the latest views of the other watchers while this one leads.
+// exchange polls the other watchers for their views (probe results) while this one leads, and keeps the latest.
 type exchange struct {
 	id    string
 	peers Peers
@@ -30,22 +30,22 @@ type exchange struct {
 	looks map[string]*looks           // by watcher
 }
 
-// heard is a view and when it came.
+// heard is another watcher's view, with the time at which it arrived.
 type heard struct {
 	view topology.View
 	at   time.Time
 }
 
-// made is when the other watcher made the view, by this one's clock.
+// made returns when the other watcher made the view, by the local clock.
 func (h heard) made() time.Time { return h.at.Add(-h.view.Age.Std()) }
 
 const (
-	// ExchangeEvery is the time between two questions to each of the other watchers.
+	// ExchangeEvery is how often the leader polls each other watcher for its probe results.
 	ExchangeEvery = 250 * time.Millisecond
-	// AnswerTimeout is how long another watcher may take; its last view ages meanwhile.
+	// AnswerTimeout is how long another watcher may take to send its probe results. Its last view ages meanwhile.
 	AnswerTimeout = 700 * time.Millisecond
-	// readAtMost is how long an answer is read that may be too old by then: its connection
-	// lives on, and the next answer need not tell everything again.
+	// readAtMost limits reading a watcher's reply that may already be too old. Reading on keeps the connection, and lets the next
+	// reply be a delta.
 	readAtMost = 3 * AnswerTimeout
 )
 
@@ -53,8 +53,8 @@ func newExchange(id string, peers Peers) *exchange {
 	return &exchange{id: id, peers: peers, pace: &pace{}, heard: map[string]map[string]heard{}, looks: map[string]*looks{}}
 }
 
-// open asks everybody once, and returns when so many watchers have a view, this one
-// included, or no more will: before that nothing can be judged.
+// open polls all other watchers once, and waits until enough have a view, this one included, or no more will. No chain can be judged
+// before that.
 func (e *exchange) open(ctx context.Context, enough int) {
 	others := e.peers.Others()
 	answers := make(chan bool, len(others))
@@ -78,8 +78,7 @@ func (e *exchange) open(ctx context.Context, enough int) {
 	}
 }
 
-// run asks every other watcher for all its views, again and again. A watcher that
-// hangs holds up only itself.
+// run polls each other watcher for all its views until ctx ends. A watcher that hangs does not delay the others.
 func (e *exchange) run(ctx context.Context) {
 	var mu sync.Mutex
 	asking := map[string]bool{}
@@ -110,7 +109,7 @@ func (e *exchange) run(ctx context.Context) {
 	}
 }
 
-// every is the time between two questions. With hundreds of products the answers are much of what a leader does.
+// every returns the time between two polls of a watcher. It doubles with many servers, where replies are much of a leader's work.
 func (e *exchange) every() time.Duration {
 	if e.pace.many.Load() {
 		return 2 * ExchangeEvery
@@ -166,7 +165,7 @@ func (e *exchange) views(product string) []topology.View {
 	return out
 }
 
-// fresh is how many of the other watchers have a view that counts.
+// fresh returns how many other watchers have a view of the product that is recent enough to use.
 func (e *exchange) fresh(product string) int {
 	n := 0
 	for _, v := range e.views(product) {
@@ -177,7 +176,7 @@ func (e *exchange) fresh(product string) int {
 	return n
 }
 
-// silent names the other watchers that have no view that counts.
+// silent returns the other watchers that have no recent view of the product.
 func (e *exchange) silent(product string) []string {
 	views := e.views(product)
 	return slices.DeleteFunc(slices.Clone(e.peers.Others()), func(other string) bool {

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// flowControl is what a controller knows of the throttle at the master. No other leader needs it: a new one ends every
-// throttle that it finds, and begins anew.
+// flowControl is a controller's state of the commit throttle at the master. It is not replicated: a new leader removes every throttle and
+// starts again.
 type flowControl struct {
 	topology.Flow
 	epoch  uint64
@@ -17,8 +17,8 @@ type flowControl struct {
 	set    topology.CommitDelay
 }
 
-// controlFlow delays the master's commits as far as the candidate needs it, and ends every throttle that has no reason.
-// That is done in any mode. A switchover has the throttle to itself until it has closed the master.
+// controlFlow throttles the master's commits so that the candidate keeps up, and removes throttles that are not needed, in any mode.
+// It leaves the throttle to a switchover until that has made the master read-only.
 func (m *Controller) controlFlow(ctx context.Context, c *topology.Assessment, open *promote.Progress) {
 	if open != nil && open.Plan.Kind.Promotes() && !open.Opened() && !open.Undoing {
 		m.flow.Flow = topology.Flow{}
@@ -68,8 +68,8 @@ func (m *Controller) unthrottle(ctx context.Context, chain topology.Chain, s top
 	}
 }
 
-// Resign ends the throttle of a leader whose term is over: there may be no other for a long time. It uses a session that
-// exists, and changes nothing that the next leader relies on. Only the goroutine that called Tick may call it.
+// Resign removes this controller's commit throttle when its leadership ends, because no new leader may come for long. It uses an existing
+// session, and changes nothing that the next leader relies on. Only Tick's goroutine may call it.
 func (m *Controller) Resign(ctx context.Context) {
 	p, known := m.env.Product(m.product)
 	name := m.flow.server

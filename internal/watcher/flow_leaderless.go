@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// EndAbandonedThrottles ends the throttles of a leader that is gone, while no other can be elected. That is all that a
-// watcher changes without leading: it puts back what a person had set. It returns when ctx ends.
+// EndAbandonedThrottles removes commit throttles that a lost leader has left, while no new one can be elected. It restores the operator's
+// own setting, and is the only change that a watcher makes without leading. It runs until ctx ends.
 func (w *Watcher) EndAbandonedThrottles(ctx context.Context, hearsLeader func() bool) {
 	var watches map[string]*topology.ThrottleWatch // by address; nil before the first leader, when the journal may be old
 	for retry.Sleep(ctx, LookEvery) {
@@ -43,7 +43,7 @@ func (w *Watcher) endAbandoned(ctx context.Context, watches map[string]*topology
 	}
 }
 
-// endThrottle reads the setting again first: a person may have changed it since the last status probe.
+// endThrottle removes an abandoned commit throttle from the master. It rereads the setting first: an operator may have changed it.
 func (w *Watcher) endThrottle(ctx context.Context, master topology.Server, watch *topology.ThrottleWatch) error {
 	server := w.cfg.Open(master, nil)
 	if c, ok := server.(io.Closer); ok {

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// heartbeat has one watcher commit to its row at the master, one write at a time.
-// All of it is guarded by the prober's lock.
+// heartbeat is the state of one watcher's heartbeat writes to its row at the master, one at a time. The prober's lock guards it.
 type heartbeat struct {
 	over  bool          // there will be none any more
 	every time.Duration // 0 while there are none
@@ -16,8 +15,7 @@ type heartbeat struct {
 	again context.CancelFunc
 }
 
-// beatEvery starts, changes and, with 0, stops the heartbeats. Nothing is written
-// once it returns, but for what is at the server already.
+// beatEvery starts, changes or, with 0, stops the heartbeat writes. After a stop, only writes already sent can still commit.
 func (s *serverProber) beatEvery(ctx context.Context, every time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -35,7 +33,7 @@ func (s *serverProber) beatEvery(ctx context.Context, every time.Duration) {
 	}
 }
 
-// endHeartbeats returns when none is under way and none will be.
+// endHeartbeats stops the heartbeat writes for good, and waits for the one in flight.
 func (s *serverProber) endHeartbeats() {
 	s.mu.Lock()
 	if s.beats.stop != nil {
@@ -47,8 +45,7 @@ func (s *serverProber) endHeartbeats() {
 	s.writers.Wait()
 }
 
-// beat writes until ctx ends. A write that gets no answer is waited for, however
-// long that takes; one whose connection was lost is sent again.
+// beat writes heartbeats until ctx ends. It waits without limit for an answer, and repeats a write whose connection was lost.
 func (s *serverProber) beat(ctx context.Context, every time.Duration) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -72,7 +69,7 @@ func (s *serverProber) beat(ctx context.Context, every time.Duration) {
 	}
 }
 
-// sent notes that a write is on its way, unless there should be none any more.
+// sent records that a heartbeat write is in flight. It returns false if heartbeats were stopped.
 func (s *serverProber) sent(ctx context.Context, again context.CancelFunc) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -84,7 +81,7 @@ func (s *serverProber) sent(ctx context.Context, again context.CancelFunc) bool 
 	return true
 }
 
-// answered notes that the server answered every write that was sent.
+// answered records that the server has answered all heartbeat writes sent so far.
 func (s *serverProber) answered(ctx context.Context, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// inflow measures how fast a large transaction arrives at a replica. MySQL notes only its beginning and its end, and sends no
-// heartbeat in between: by its own word the replica hears nothing.
+// inflow measures how fast a large transaction arrives at a replica. MySQL records only its start and end and sends no heartbeat
+// in between, so the replica itself reports a silent source.
 type inflow struct {
 	source   string
 	bytes    int64 // Link.Bytes at the latest look, 0 between large transactions
@@ -17,10 +17,11 @@ type inflow struct {
 	rate     int64
 }
 
-// inflowWindow is the shortest time that a rate is measured over, once there is one.
+// inflowWindow is the shortest time over which a replica's receive rate is measured, after the first measurement.
 const inflowWindow = time.Second
 
-// measured returns the link with its Inflow, and with a Silence that counts from the last byte.
+// measured takes a new probe of the replication link. It returns the link with its receive rate, and with Silence counted from the last
+// byte.
 func (f *inflow) measured(link *topology.Link, at time.Time) *topology.Link {
 	if link == nil || link.IO != topology.On {
 		*f = inflow{}

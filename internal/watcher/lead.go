@@ -71,8 +71,8 @@ func (w *Watcher) lead(term context.Context) {
 	}
 }
 
-// announceChain has the published config show a chain as it is. Each document has the present state of all: of many chains
-// that change at once, most find that another's document shows them too.
+// announceChain makes the published config show the chain's current state. Each config covers all products, so when many chains change at
+// once, most are already shown and need no new one.
 func (w *Watcher) announceChain(ctx context.Context, product string) error {
 	if err := w.announcing.Acquire(ctx, 1); err != nil {
 		return err
@@ -85,16 +85,15 @@ func (w *Watcher) announceChain(ctx context.Context, product string) error {
 	return err
 }
 
-// hasNew says whether a product has no controller yet.
+// hasNew reports whether one of the products has no controller yet.
 func (w *Watcher) hasNew(products []string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.ContainsFunc(products, func(name string) bool { return w.controllers[name] == nil })
 }
 
-// admit says whether a session that just came about may be used for this term's
-// orders. A watcher that was stopped may go on before it hears that it leads no
-// more, with sessions that the next leader has ended: it must not begin new ones.
+// admit returns a check, for each new MySQL session, that this watcher still leads in this term. A watcher that was frozen may
+// resume before it learns that it was deposed. The next leader has ended its sessions, and it must not open new ones.
 func (w *Watcher) admit(term context.Context) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if err := w.node.Barrier(ctx); err != nil {
@@ -113,15 +112,13 @@ func (w *Watcher) setLeading(leading bool) {
 }
 
 const (
-	// inventoryEvery is how often the leader looks for new products.
+	// inventoryEvery is how often the leader checks for new products.
 	inventoryEvery = 200 * time.Millisecond
-	// quietEvery is the time between two controllers of a new leader that look after chains on
-	// which nothing is to be done.
+	// quietEvery is the delay between the routine work of two controllers of a new leader, so that they do not all start at once.
 	quietEvery = 20 * time.Millisecond
 )
 
-// think ticks one controller at the probe rate, at once when there is news, and ends
-// with the term or with the product.
+// think ticks one controller at the probe rate, and at once when woken. It returns when the term ends or the product is removed.
 func (w *Watcher) think(term context.Context, controller *Controller, wake chan struct{}, loop *stall.Loop) {
 	defer loop.End()
 	defer controller.Resign(context.WithoutCancel(term))
@@ -154,11 +151,10 @@ func (w *Watcher) think(term context.Context, controller *Controller, wake chan 
 	}
 }
 
-// errUrgent ends a repair or a handover for a failover, or because commits wait for another repair.
+// errUrgent interrupts a repair or a switchover in favour of a failover, or of a repair that commits are waiting for.
 var errUrgent = errors.New("something more urgent came up")
 
-// tick runs one tick, and ends it early when something comes up that is more urgent
-// than the plan it is busy with: nothing that can wait stands in the way of a failover.
+// tick runs one tick of a controller, and interrupts it if something more urgent than its plan comes up, such as a failover.
 func (w *Watcher) tick(term context.Context, controller *Controller) (again bool, err error) {
 	ctx, cancel := context.WithCancelCause(term)
 	defer cancel(nil)
@@ -173,7 +169,7 @@ func (w *Watcher) tick(term context.Context, controller *Controller) (again bool
 	return controller.Tick(ctx)
 }
 
-// urgentEvery is how often a tick that takes long is looked after.
+// urgentEvery is how often a long-running tick is checked for something more urgent.
 const urgentEvery = 250 * time.Millisecond
 
 func (w *Watcher) logEvent(e Event) {
@@ -184,7 +180,7 @@ func (w *Watcher) logEvent(e Event) {
 	w.log.Info(e.Phrase, e.Fields...)
 }
 
-// around is Around for a real watcher.
+// around is the Environment of a real watcher, as opposed to the simulator's.
 type around struct {
 	w     *Watcher
 	world *world
@@ -224,9 +220,8 @@ func (a *around) World(chain topology.Chain) promote.World {
 	return chainWorld{a.world, a.w.guards, a.w.followers, chain.Epoch}
 }
 
-// Views asks everybody at once for a fresh look, or takes what was last heard. While
-// fewer than a majority answer the questions that are asked all the time, nothing can be
-// judged and no look helps: hundreds of chains that wanted one would keep it so.
+// Views returns each watcher's latest view of the product. With look, all probe the servers first, unless no majority answers the routine
+// polls: then nothing can be judged, and probes for hundreds of chains would only prolong the overload.
 func (a *around) Views(ctx context.Context, product string, look bool) []topology.View {
 	if !look || a.w.exchange.fresh(product)+1 <= a.Watchers()/2 {
 		return append([]topology.View{a.w.probers.view(ctx, product, false)}, a.w.exchange.views(product)...)

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// looks are the fresh looks that are requested from one other watcher. Few requests run at a time, and later callers
-// share the next one: when a rack is lost, hundreds of chains want one at the same time.
+// looks queues the requests for fresh probes to one other watcher. Few run at a time, and later callers share the next one: when a
+// rack is lost, hundreds of chains want a probe at once.
 type looks struct {
 	turns chan struct{} // holds a token for each request that may be under way
 	next  *errand       // waits for its turn, nil when none does
 }
 
-// errand is one request for fresh looks at some chains.
+// errand is one request to another watcher for fresh probes of a batch of chains.
 type errand struct {
 	of       *looks
 	products []string
@@ -23,12 +23,12 @@ type errand struct {
 
 const (
 	looksAtOnce = 4
-	// looksPerRequest keeps a request's address short enough for any server.
+	// looksPerRequest keeps the URL of a request for fresh probes short enough for any HTTP server.
 	looksPerRequest = 200
 )
 
-// look makes the other watchers examine one chain again, but for the silent ones. To wait for one that was lost with the master's host
-// would delay the failover until the receivers are connecting again, and then they take seconds to stop.
+// look makes the other watchers probe one chain again, except the silent ones. Waiting for a watcher that died with the master's
+// host would delay the failover until the replicas' I/O threads reconnect, and then they take seconds to stop.
 func (e *exchange) look(ctx context.Context, product string, silent ...string) {
 	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
 	defer cancel()
@@ -50,14 +50,14 @@ func (e *exchange) leave(errand *errand) {
 	}
 }
 
-// taken makes later callers begin another request. The exchange is locked.
+// taken makes later callers start a new request instead of joining this one. The caller holds the exchange's lock.
 func (e *errand) taken() {
 	if e.of.next == e {
 		e.of.next = nil
 	}
 }
 
-// send adds the chain to the next errand to each of the others.
+// send adds the product to the next probe request to each other watcher that is not silent, and returns those requests.
 func (e *exchange) send(ctx context.Context, product string, silent []string) (sent []*errand) {
 	others := e.peers.Others()
 	e.mu.Lock()
@@ -85,7 +85,7 @@ func (e *exchange) send(ctx context.Context, product string, silent []string) (s
 	return sent
 }
 
-// do makes the request when it is its turn.
+// do waits for a free slot, then sends the probe request to the other watcher.
 func (e *exchange) do(ctx context.Context, other string, errand *errand) {
 	defer close(errand.done)
 	select {

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// Machine is the raft state machine: a thin cover over the journal's state.
+// Machine is the Raft state machine: a thin, locked wrapper around journal.State.
 type Machine struct {
 	// published is called with every new head, in order.
 	published func(journal.Head)
@@ -19,7 +19,7 @@ type Machine struct {
 
 	mu     sync.RWMutex
 	state  *journal.State
-	copied *journal.State // since the latest command, nil while nobody asked; see view
+	copied *journal.State // since the latest command, nil while nobody asked; see stateCopy
 }
 
 func newMachine(published func(journal.Head), moved func(journal.Command)) *Machine {
@@ -75,8 +75,7 @@ func (m *Machine) Restore(snapshot []byte) error {
 	return nil
 }
 
-// product returns a copy. The journal replaces what a product points to and never
-// changes it in place, so the copy is the reader's own.
+// product returns a copy of the named product. A shallow copy is safe, because the journal never changes nested data in place.
 func (m *Machine) product(name string) (journal.Product, bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -87,29 +86,28 @@ func (m *Machine) product(name string) (journal.Product, bool) {
 	return *p, true
 }
 
-// braked is journal.State.Braked.
+// braked returns journal.ErrBraked if the global brake blocks the plan's failover.
 func (m *Machine) braked(plan promote.Plan, at time.Time) error {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.Braked(plan, at)
 }
 
-// head is the newest published document.
+// head returns the newest published config.
 func (m *Machine) head() journal.Head {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.Head
 }
 
-// names are the products' names, in no order.
+// names returns the names of all products, unsorted.
 func (m *Machine) names() []string {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return slices.Collect(maps.Keys(m.state.Products))
 }
 
-// view returns a copy of the whole state, for the same reason a shallow one. Everybody who asks before the next command
-// gets the same one, and changes nothing in it.
+// view returns a shallow copy of the whole state. All callers share it until the next command, and must not change it.
 func (m *Machine) view() *journal.State {
 	m.mu.RLock()
 	copied := m.copied

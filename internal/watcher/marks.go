@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// marks are high-water marks on their way to the journal. Hundreds of chains have one every few seconds, and nobody waits
-// for them: they share one entry.
+// marks batches the chains' high-water marks into shared journal entries. Hundreds of chains raise one every few seconds, and
+// nothing waits for the commit.
 type marks struct {
 	// together says whether all watchers read an entry with several marks. While one does not, each has its own.
 	together func() bool
@@ -23,13 +23,13 @@ type marks struct {
 }
 
 const (
-	// marksEvery is how long a mark waits for others.
+	// marksEvery is how long high-water marks are collected before they are committed together.
 	marksEvery = 250 * time.Millisecond
-	// repeatedAtOnce is how many marks are repeated in that time: as many as 1,000 chains make.
+	// repeatedAtOnce limits the high-water marks that are sent again in one flush, for a downgraded watcher. 1,000 chains make as many.
 	repeatedAtOnce = 50
 )
 
-// take keeps a command that is nothing but a high-water mark, and says whether it is.
+// take queues the command if it raises a high-water mark, and reports whether it did.
 func (m *marks) take(c journal.Command) bool {
 	if c.HighWater == nil {
 		return false
@@ -43,10 +43,10 @@ func (m *marks) take(c journal.Command) bool {
 	return true
 }
 
-// run proposes them until ctx ends. One that fails is made again by its controller in a few seconds.
+// run commits the queued high-water marks until ctx ends. If that fails, the controllers queue them again within seconds.
 //
-// A watcher that was set back to an earlier release has passed over shared entries, also an earlier leader's. So all marks
-// are repeated for it: a chain without writes would have no new one.
+// A watcher that was downgraded has skipped batched entries, also an earlier leader's. So all marks are then sent again: a chain without
+// writes would get no new one.
 func (m *marks) run(ctx context.Context) {
 	ticker := time.NewTicker(marksEvery)
 	defer ticker.Stop()
@@ -82,7 +82,7 @@ func (m *marks) due() []journal.HighWater {
 	return slices.Collect(maps.Values(m.waiting))
 }
 
-// of are the marks that the journal has.
+// of returns the high-water marks that the journal has for the products.
 func (m *marks) of(products []string) (all []journal.HighWater) {
 	for _, name := range products {
 		if p, _ := m.machine.product(name); !p.Chain.HighWater.Empty() {

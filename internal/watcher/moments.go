@@ -6,15 +6,14 @@ import (
 	"time"
 )
 
-// moments are timers that all share who wait for about the same time. Else thousands of servers would each set two
-// for every ping.
+// moments lets callers with nearly equal deadlines share one timer. Otherwise thousands of servers would each set two for every ping.
 type moments struct {
 	mu     sync.Mutex
 	first  time.Time
 	coming map[time.Duration]context.Context // by their time since the first
 }
 
-// after returns a context whose deadline is d from now, or up to together later.
+// after returns a shared context that ends d from now, or up to timerGranularity later.
 func (m *moments) after(d time.Duration) context.Context {
 	m.mu.Lock()
 	defer m.mu.Unlock()

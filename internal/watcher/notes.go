@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// noteFindings keeps in the journal what must outlast the facts that showed it, and says whether the chain changed.
+// noteFindings stores in the journal those probe findings that must outlast the probes, and reports whether the chain changed.
 func (m *Controller) noteFindings(ctx context.Context, c *topology.Assessment, open *promote.Progress) (noted bool, err error) {
 	if c.Promoting = open != nil && open.Plan.Kind.Promotes() && open.MayHaveOpened() && !open.Opened(); !c.Promoting {
 		c.CaughtUp = m.caughtUp(ctx, c)
@@ -29,9 +29,8 @@ func (m *Controller) noteFindings(ctx context.Context, c *topology.Assessment, o
 	return err == nil, nil
 }
 
-// noteUUIDs keeps the servers' UUIDs in the journal, for the published file. The UUID of a server that lost its data
-// stays. For a master, the others recognize by it what it had committed. For any server, the difference shows a new data
-// directory until the data was copied again.
+// noteUUIDs stores the servers' UUIDs in the journal, for the published config. It keeps the old UUID of a server that lost its data:
+// that identifies a master's commits, and the mismatch shows a new data directory until the server is rebuilt.
 func (m *Controller) noteUUIDs(ctx context.Context, c *topology.Assessment) error {
 	var changed map[string]string
 	for _, s := range c.Chain.Servers {
@@ -61,8 +60,8 @@ func (m *Controller) noteUUIDs(ctx context.Context, c *topology.Assessment) erro
 	return nil
 }
 
-// noteEvents keeps in the journal which scheduled events a person switched off,
-// for the next master. While some are asleep at this one it cannot tell.
+// noteEvents stores which MySQL scheduled events an operator has disabled, for the next master. It does nothing while some are
+// still disabled as on a replica, because the two cannot be told apart.
 func (m *Controller) noteEvents(ctx context.Context, c *topology.Assessment) error {
 	facts, _ := c.Facts(c.Chain.Master())
 	if facts == nil || !facts.Open() || facts.DisabledEvents == nil || facts.AsleepEvents > 0 ||
@@ -77,8 +76,7 @@ func (m *Controller) noteEvents(ctx context.Context, c *topology.Assessment) err
 	return nil
 }
 
-// noteStale keeps in the journal the servers that are too far behind for readers. The published file, which depends on
-// the journal alone, then leaves them out.
+// noteStale stores in the journal which replicas lag too much for reads, so that the published config leaves them out.
 func (m *Controller) noteStale(ctx context.Context, c *topology.Assessment) error {
 	stale, known := c.Stale()
 	if !known || slices.Equal(stale, c.Chain.Stale) {

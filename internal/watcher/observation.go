@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Observation is what one watcher concludes from the answers of one server. It sends no requests and has no clock: the
-// prober sends them, and the simulator runs this same code.
+// Observation is what one watcher knows of one server, derived from pings, status probes and heartbeats. It does no I/O and has no clock,
+// so the prober and the simulator run the same code.
 type Observation struct {
 	contact     topology.Contact
 	err         string
@@ -32,10 +32,10 @@ type Observation struct {
 	beatRefused string        // see topology.Sighting
 }
 
-// Contact is how the server answered last, "" before the first ping is over.
+// Contact returns how the server answered the latest ping, or "" before the first one has ended.
 func (o *Observation) Contact() topology.Contact { return o.contact }
 
-// Pinged takes the result of a ping. It says whether the contact changed.
+// Pinged records the result of a ping, and reports whether the contact state changed.
 func (o *Observation) Pinged(contact topology.Contact, err string, sent, now time.Time) (changed bool) {
 	was := o.contact
 	o.contact, o.err, o.pinged, o.answeredAt = contact, err, true, now
@@ -54,8 +54,8 @@ func (o *Observation) Pinged(contact topology.Contact, err string, sent, now tim
 	return was != contact
 }
 
-// LookDue says whether it is time for the next full look. Whether commits get the
-// acknowledgement that they wait for has to be known soon, and so has whether a large transaction gets on.
+// LookDue reports whether the next status probe is due. It is due sooner while commits wait for an acknowledgement or a large transaction
+// arrives.
 func (o *Observation) LookDue(now time.Time, every time.Duration) bool {
 	if f := o.facts; f != nil && (f.Source.Waiting > 0 || f.Link != nil && f.Link.Bytes > 0 && f.Link.Silence < topology.TransferPause) {
 		every = lookEveryStalled
@@ -63,16 +63,15 @@ func (o *Observation) LookDue(now time.Time, every time.Duration) bool {
 	return now.Sub(o.lookedAt) >= every
 }
 
-// SparePing says whether a look that is due may be sent without a ping before it, and notes that. Facts that come within
-// QuickLook show that the server still answers. When none come, that says nothing, and the ping is sent after all. So only
-// pings change the contact, and no two in a row are spared.
+// SparePing reports whether a due status probe may replace the next ping, and records the attempt. A reply within QuickLook shows that
+// the server is alive; otherwise the ping is sent after all. So only pings change the contact, and no two in a row are skipped.
 func (o *Observation) SparePing() bool {
 	spare := o.pinged && o.contact == topology.Answered && o.lookless == 0
 	o.pinged = false
 	return spare
 }
 
-// Looked takes the facts of a look that began at the given time.
+// Looked records the result of a status probe that began at the given time.
 func (o *Observation) Looked(facts *topology.Facts, began time.Time) {
 	facts = withoutPassingCommits(o.facts, facts)
 	o.hang.looked(o.facts, facts, o.factsAt, began)
@@ -96,7 +95,7 @@ func (o *Observation) Looked(facts *topology.Facts, began time.Time) {
 	o.facts, o.factsAt, o.lookedAt, o.lookless, o.timeouts = facts, began, began, 0, 0
 }
 
-// paced returns the facts with what only several looks can tell. Facts may be shared, and are not changed.
+// paced returns a copy of the facts with the commit rate and relay log drain time, which take several probes to measure.
 func (o *Observation) paced(facts *topology.Facts, at time.Time) *topology.Facts {
 	rate, drain := o.pace.Heed(facts, at)
 	if rate == 0 && drain == 0 {
@@ -110,9 +109,8 @@ func (o *Observation) paced(facts *topology.Facts, at time.Time) *topology.Facts
 	return &paced
 }
 
-// LookFailed notes that a look ended without facts: the server is alive, for the ping
-// answered, but nothing new is known of it. A look that hangs holds up the pings, so the
-// next one is not due with the next ping.
+// LookFailed records that a status probe failed although the ping was answered. A hanging probe delays the pings, so the next
+// probe does not come with the next ping.
 func (o *Observation) LookFailed(err string, now time.Time) {
 	o.lookedAt, o.err = now, err
 	o.lookless++
@@ -121,34 +119,34 @@ func (o *Observation) LookFailed(err string, now time.Time) {
 	}
 }
 
-// Hopeless says that nobody should wait for a look at this server: it is silent, or three looks in a row brought nothing.
-// Looks go on at their own pace.
+// Hopeless reports whether waiting for a fresh probe is pointless: the server is silent, or three probes in a row failed. Routine
+// probes go on.
 func (o *Observation) Hopeless() bool { return o.contact == topology.Silent || o.lookless >= 3 }
 
-// Beats starts the count of heartbeats again, with this time between them; 0 ends it.
+// Beats restarts the tracking of heartbeat writes with this interval. 0 ends it.
 func (o *Observation) Beats(every time.Duration) {
 	o.beatEvery, o.beatSince, o.beatRefused = every, time.Time{}, ""
 }
 
-// BeatSent notes that a heartbeat is on its way.
+// BeatSent records that a heartbeat write was sent.
 func (o *Observation) BeatSent(at time.Time) {
 	if o.beatSince.IsZero() {
 		o.beatSince = at
 	}
 }
 
-// BeatAnswered notes that the server answered every heartbeat that was sent, the latest with this error or none.
+// BeatAnswered records that the server has answered all heartbeat writes. err is the result of the latest.
 func (o *Observation) BeatAnswered(err error) {
 	if o.beatSince, o.beatRefused = (time.Time{}), ""; errors.Is(err, topology.ErrWriteProbeUnusable) {
 		o.beatRefused = err.Error()
 	}
 }
 
-// BeatPending says whether a heartbeat has no answer.
+// BeatPending reports whether a heartbeat write is unanswered.
 func (o *Observation) BeatPending() bool { return !o.beatSince.IsZero() }
 
-// hanging is the age of the oldest heartbeat without an answer, once the next is due. One
-// that is only slow, behind commits that get on, does not hang.
+// hanging returns how long the oldest unanswered heartbeat has hung, or 0 before the next is due. Time in which other commits
+// advanced does not count.
 func (o *Observation) hanging(now time.Time) time.Duration {
 	if o.beatSince.IsZero() || now.Sub(o.beatSince) < o.beatEvery {
 		return 0
@@ -160,9 +158,8 @@ func (o *Observation) hanging(now time.Time) time.Duration {
 	return age
 }
 
-// Sighting is what is known now, without a contact before the first ping is over. A ping
-// that has gone unanswered for longer than the interval does not change the contact yet;
-// it does when it times out.
+// Sighting returns the server's current state as this watcher sees it. Contact is empty before the first ping ends, and an unanswered ping
+// changes it only when it times out.
 func (o *Observation) Sighting(server string, now time.Time) topology.Sighting {
 	out := topology.Sighting{Server: server, Contact: o.contact, Error: o.err, Facts: o.facts, Hanging: topology.Duration(o.hanging(now))}
 	out.Uncommitted = topology.Duration(o.hang.lasted(now))

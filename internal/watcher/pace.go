@@ -12,10 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// pace makes what is done again and again rarer while this process cannot keep up with
-// it. Else hundreds of probes would always wait for a processor, and Raft's heartbeats
-// among them: the leader would lose its office, again and again. What is asked for, such
-// as a fresh look at a chain that is suspected, is never put off.
+// pace slows routine probes and ticks down while this process is short of CPU. Otherwise Raft's heartbeats would queue behind hundreds of
+// probes, and the leader would repeatedly lose its leadership. Probes on demand, as of a suspect chain, are never delayed.
 type pace struct {
 	tempo  atomic.Pointer[tempo]
 	many   atomic.Bool  // there are more than a few servers
@@ -26,8 +24,8 @@ type pace struct {
 	moments
 }
 
-// tempo is what all rounds go by: a clock that may run slower than time does. If only the rounds got longer, all turns would
-// be at another time after each change, and most at once.
+// tempo is the clock for routine work, which runs slower than real time under overload. Only lengthening the intervals would shift
+// every phase at each change, and make most tasks due at once.
 type tempo struct {
 	percent int64 // of the usual time that a round takes
 	since   time.Time
@@ -57,7 +55,7 @@ const (
 	fewServers = 50
 )
 
-// run measures until ctx ends.
+// run measures the scheduling delay and adjusts the slowdown until ctx ends.
 func (p *pace) run(ctx context.Context, servers func() int) {
 	for ctx.Err() == nil {
 		n := servers()
@@ -71,10 +69,8 @@ func (p *pace) run(ctx context.Context, servers func() int) {
 	}
 }
 
-// lateness is how much too late this process wakes up: what Raft's heartbeats go through,
-// too. A quarter of the times were worse: a busy machine holds up a few now and then, one
-// that does not keep up many. Go's own figures leave out the wait for the kernel, which is
-// most of it when other programs want the processors as well.
+// lateness returns how late this process wakes from sleep, as Raft's heartbeats do too. It takes the 75th percentile, to
+// ignore occasional delays. Go's own metrics omit the wait for the kernel, which is most of it when other programs compete for CPU.
 func lateness(ctx context.Context) time.Duration {
 	late := make([]time.Duration, samples)
 	for i := range late {
@@ -87,8 +83,8 @@ func lateness(ctx context.Context) time.Duration {
 	return late[samples*3/4]
 }
 
-// heed slows down by half at a time, and takes most of a minute back to the full rate, which
-// may be too much again.
+// heed updates the slowdown from the measured scheduling delay. It lengthens intervals by half at a time, and takes most of a minute
+// back to the full rate, which may overload again.
 func (p *pace) heed(late time.Duration, servers int) {
 	now := time.Now()
 	was := p.now()
@@ -109,18 +105,18 @@ func (p *pace) heed(late time.Duration, servers int) {
 	}
 }
 
-// together is the time between two moments at which probes and controllers wake up. A process that wakes up for each of
-// thousands by itself is busy with waking up.
+// together is the step to which the wake-ups of probes and controllers are rounded, because thousands of separate wake-ups cost
+// much CPU.
 const together = 5 * time.Millisecond
 
-// next is how long to wait for the next turn: about d, or more when this machine is too busy, and until others are due too.
+// next returns the wait until a periodic task's next run: about d, longer under overload, and rounded so that tasks wake together.
 func (p *pace) next(t turn, d time.Duration) time.Duration {
 	now, tempo := time.Now(), p.now()
 	wait := t.next(tempo.read(now), d) * time.Duration(tempo.percent) / 100
 	return now.Add(wait + together).Truncate(together).Sub(now)
 }
 
-// bound limits a ping or a look. Those of many servers share their deadlines, and outlive ctx by d at most.
+// bound returns a context that limits a ping or probe to d. With many servers it is a shared one, which outlives ctx by at most d.
 func (p *pace) bound(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	if p.many.Load() {
 		return p.after(d), func() {}
@@ -128,20 +124,20 @@ func (p *pace) bound(ctx context.Context, d time.Duration) (context.Context, con
 	return context.WithTimeout(ctx, d)
 }
 
-// round is the number of the round for something that is done so often.
+// round returns the number of the current period for a task with phase t and the given interval.
 func (p *pace) round(t turn, every time.Duration) int64 {
 	n, _ := t.round(p.now().read(time.Now()), every)
 	return n
 }
 
-// A server that was lost may be a master, and its failover goes first: with hundreds of chains it would wait again and again
-// behind what is done for the others.
+// Routine work pauses when a server is lost, because it may be a master. With hundreds of chains, its failover would otherwise queue
+// behind the probes of the others.
 const (
 	rush      = 50 * time.Millisecond // longer than most failovers
 	rushEvery = time.Second           // servers that come and go must not hold up the others for long
 )
 
-// makeWay has all that is done again and again wait a moment.
+// makeWay makes routine probes and ticks wait briefly, so that a possible failover gets the CPU. It acts only with many servers.
 func (p *pace) makeWay() {
 	now, last := time.Now().UnixNano(), p.rushed.Load()
 	if p.many.Load() && time.Duration(now-last).Abs() > rushEvery {
@@ -149,7 +145,7 @@ func (p *pace) makeWay() {
 	}
 }
 
-// gives is how long something that is due waits now, usually not at all. What has waited goes on bit by bit.
+// gives returns how long due routine work must wait for a possible failover, usually 0. It adds jitter, so work resumes gradually.
 func (p *pace) gives() time.Duration {
 	if since := time.Duration(time.Now().UnixNano() - p.rushed.Load()); since >= 0 && since < rush {
 		return rush - since + rand.N(rush)
@@ -157,7 +153,7 @@ func (p *pace) gives() time.Duration {
 	return 0
 }
 
-// rest waits for so long, or until ctx ends or somebody wakes the caller. What is routine makes way after that.
+// rest waits for d, or until ctx ends or wake fires. If routine is set, it then also waits out a pause for a possible failover.
 func (p *pace) rest(ctx context.Context, wake <-chan struct{}, d time.Duration, routine bool) {
 	for d > 0 {
 		select {
@@ -173,8 +169,8 @@ func (p *pace) rest(ctx context.Context, wake <-chan struct{}, d time.Duration, 
 	}
 }
 
-// leave is how long a chain without an open plan is left alone. Of many, those that are well are judged less often: what
-// matters wakes their controllers.
+// leave returns the tick interval of a chain without an open plan. In a large fleet healthy chains tick less often, because any
+// important change wakes their controllers.
 func (p *pace) leave(v topology.Verdict, every time.Duration) time.Duration {
 	if v.Action == topology.None && p.many.Load() {
 		return max(every, LookEvery)
@@ -182,14 +178,14 @@ func (p *pace) leave(v topology.Verdict, every time.Duration) time.Duration {
 	return every
 }
 
-// waits is how long a chain was last left alone while its master was suspected.
+// waits is the latest delay between two ticks while a chain's master is suspected to be down, or 0.
 type waits time.Duration
 
-// soon is the first of them.
+// soon is the first delay between two ticks once a master is suspected to be down.
 const soon = 20 * time.Millisecond
 
-// next is after how long the chain is judged anew. When its master has just died, some watcher or replica was busy with it
-// and tells a moment later. Each time is twice as long, for a master may stay suspected.
+// next returns the delay until the next tick. While the master is suspect it starts short, because late evidence comes within moments, and
+// doubles up to every.
 func (w *waits) next(v topology.Verdict, every time.Duration) time.Duration {
 	if v.Rule != topology.RuleMasterSuspect {
 		*w = 0

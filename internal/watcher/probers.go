@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// probers are this watcher's probers for all chains, kept in step with the inventory.
+// probers runs one prober for each server of the inventory.
 type probers struct {
 	id   string
 	dial func(topology.Server) Probe
@@ -27,13 +27,13 @@ type probers struct {
 	wg     sync.WaitGroup
 }
 
-// lacks is what the replicas of a chain have not received.
+// lacks tracks what each replica of a chain has not yet received from the master.
 type lacks struct {
 	chain topology.Chain
 	topology.Backlogs
 }
 
-// prober is a running prober and the means to end it.
+// prober is a running serverProber with the function that stops it.
 type prober struct {
 	*serverProber
 	stop context.CancelFunc
@@ -44,7 +44,7 @@ func newProbers(id string, dial func(topology.Server) Probe, changed func(string
 		chains: map[string]map[string]*prober{}, lacks: map[string]*lacks{}}
 }
 
-// follow starts and ends probers so that there is one for each server of the chains.
+// follow starts and stops probers, so that there is exactly one for each server of the chains.
 func (s *probers) follow(ctx context.Context, chains []topology.Chain) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,14 +65,15 @@ func (s *probers) follow(ctx context.Context, chains []topology.Chain) {
 	}
 }
 
-// followOne is follow after a change of one chain.
+// followOne starts and stops the probers of one chain after it has changed.
 func (s *probers) followOne(ctx context.Context, chain topology.Chain) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.adapt(ctx, chain, 0)
 }
 
-// adapt does it for one chain, and returns how many probers have been started. The caller holds mu.
+// adapt starts and stops one chain's probers. started counts the new ones, to stagger them; it returns the new count. The caller
+// holds mu.
 func (s *probers) adapt(ctx context.Context, chain topology.Chain, started int) int {
 	for name, prober := range s.chains[chain.Product] {
 		server, ok := chain.Server(name)
@@ -95,8 +96,7 @@ func (s *probers) adapt(ctx context.Context, chain topology.Chain, started int) 
 	return started
 }
 
-// configure tells the prober what the server is by now. Only the master is written to,
-// and never one that was master until now.
+// configure adapts the prober to the server's current role. Only the current master gets heartbeat writes.
 func (s *prober) configure(ctx context.Context, chain topology.Chain, server topology.Server) {
 	every := chain.Policy.WriteProbe.Std()
 	isMaster := server.Seat == topology.Master
@@ -107,13 +107,11 @@ func (s *prober) configure(ctx context.Context, chain topology.Chain, server top
 	s.beatEvery(ctx, every)
 }
 
-// startEvery is the time between the first connections to two of the servers that are new:
-// with the first look they cost as much as a hundred pings, and those of hundreds of chains
-// at once the leader its office.
+// startEvery is the delay between the first connections to two new servers. Each costs as much as a hundred pings, and hundreds at once
+// would make the leader lose its leadership.
 const startEvery = 8 * time.Millisecond
 
-// firstsAtOnce is at how many chains this watcher looks for the first time, at most, before their turn: the leader wants to
-// see all those that are new.
+// firstsAtOnce limits how many new chains are probed on demand at the same time. The leader asks for all new chains at once.
 const firstsAtOnce = 8
 
 func (s *probers) start(ctx context.Context, chain topology.Chain, server topology.Server, after time.Duration) {
@@ -135,7 +133,7 @@ func (s *probers) start(ctx context.Context, chain topology.Chain, server topolo
 // wait returns when all probers have ended.
 func (s *probers) wait() { s.wg.Wait() }
 
-// servers is how many there are.
+// servers returns the number of servers that are probed.
 func (s *probers) servers() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,7 +154,7 @@ func (s *probers) of(product string) []*prober {
 	return out
 }
 
-// facts are the latest that this watcher has of a server, nil when there are none.
+// facts returns this watcher's latest probe result for a server, or nil.
 func (s *probers) facts(product, server string) *topology.Facts {
 	s.mu.Lock()
 	prober := s.chains[product][server]
@@ -169,7 +167,7 @@ func (s *probers) facts(product, server string) *topology.Facts {
 	return prober.seen.facts
 }
 
-// view is what this watcher sees of the chain. With look, it examines the servers again first.
+// view returns this watcher's view of a chain. With look, it probes the servers first.
 func (s *probers) view(ctx context.Context, product string, look bool) topology.View {
 	all := s.of(product)
 	if look {
@@ -189,7 +187,7 @@ func (s *probers) view(ctx context.Context, product string, look bool) topology.
 	return v
 }
 
-// look returns when all these servers have been examined again, or when that takes too long.
+// look probes the given servers at once, and waits up to AskTimeout for the results.
 func (s *probers) look(ctx context.Context, all []*prober) {
 	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
 	defer cancel()
@@ -208,5 +206,5 @@ func (s *probers) look(ctx context.Context, all []*prober) {
 	wg.Wait()
 }
 
-// AskTimeout is how long a fresh look may take; what came by then counts.
+// AskTimeout limits the wait for on-demand probes of a chain. The results that have arrived by then are used.
 const AskTimeout = 400 * time.Millisecond

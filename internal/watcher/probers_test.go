@@ -83,7 +83,7 @@ func TestHundredsOfNewServersAreNotGreetedAtOnce(t *testing.T) {
 	})
 }
 
-// TestTheLeaderWantsToSeeHundredsOfNewChains of which few are examined at a time.
+// TestTheLeaderWantsToSeeHundredsOfNewChains: the leader asks for hundreds at once.
 func TestTheLeaderWantsToSeeHundredsOfNewChains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const many, takes = 400, 90 * time.Millisecond

@@ -7,24 +7,24 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// ProductFiles has the products' own documents in one store.
+// ProductFiles writes the per-product config files to one object store.
 type ProductFiles struct {
 	// Of names the store, empty for the first one.
 	Of string
 	*publish.ProductFiles
 }
 
-// shelf is one with the loop that looks after it.
+// shelf is the state of the loop that keeps one store's per-product config files up to date.
 type shelf struct {
 	ProductFiles
 	soon chan struct{} // there is another document
 	err  error         // of the latest try, with the watcher's lock
 }
 
-// shelfEvery is how often all documents of single products are read again. A thousand of them are a thousand requests.
+// shelfEvery is how often all per-product config files are read again from a store. Each costs one request.
 const shelfEvery = 10 * time.Minute
 
-// shelve keeps the products' own documents in a store up to date while this watcher leads. The global one waits for none.
+// shelve keeps a store's per-product config files up to date while this watcher leads. The global config does not wait for them.
 func (w *Watcher) shelve(ctx context.Context, s *shelf) {
 	stored, looked := uint64(0), time.Now()
 	for ctx.Err() == nil {
@@ -66,7 +66,7 @@ func (w *Watcher) noteProductFiles(ctx context.Context, s *shelf, err error) {
 	}
 }
 
-// shelfError is why a store lacks documents of single products, nil when it does not. The lock is held.
+// shelfError returns the latest error in writing per-product config files to the store, or nil. The caller holds w.mu.
 func (w *Watcher) shelfError(store string) error {
 	for _, s := range w.shelves {
 		if s.Of == store && w.leading {

@@ -6,10 +6,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// donorEvery is how often a controller looks for a donor in a chain that is not healthy.
+// donorEvery is how often a controller checks an unhealthy chain for a clone donor.
 const donorEvery = time.Second
 
-// noteDonor keeps the time at which a server could last have been cloned. The rule server-refill waits for a while after it.
+// noteDonor records when a clone donor was last available. The rule server-refill restores a backup only some time after that.
 func (m *Controller) noteDonor(c *topology.Assessment) {
 	now := c.Now
 	if now.Sub(m.donorSoughtAt).Abs() < donorEvery {
@@ -25,7 +25,7 @@ func (m *Controller) noteDonor(c *topology.Assessment) {
 	m.donorAt.Store(&now)
 }
 
-// measureBackups adds to a case what only the controller knows about automatic restores. Any goroutine may ask.
+// measureBackups adds to c what only the controller knows about automatic restores. Any goroutine may call it.
 func (m *Controller) measureBackups(c *topology.Case) {
 	c.Backups.NoDonorFor = topology.Duration(c.Now.Sub(*m.donorAt.Load()))
 	if c.Now.Sub(m.began) < topology.RestoreOrderLasts.Std() {

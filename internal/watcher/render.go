@@ -10,8 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// render is what the published file says of a chain. It depends on what the
-// watchers agreed on alone, so it changes with the journal and not with every hiccup.
+// render returns a chain's entry in the published config. It uses only the journal, so brief probe failures do not change it.
 func render(c topology.Chain) publish.Product {
 	barred := slices.ContainsFunc(c.Servers, func(s topology.Server) bool { return c.IsAcker(s.Name) && s.Barred.Has(topology.AsAcker) })
 	protected := c.AcksAtMaster() > 0 && len(c.UnknownAckers) == 0 && !barred
@@ -48,8 +47,8 @@ func render(c topology.Chain) publish.Product {
 	return p
 }
 
-// input is what the journal wants published: the products that failoverd runs.
-// Those it only observes are not its to announce, unless it once did.
+// input returns what must be published: the products that failoverd manages. An observed product is included only after a
+// promotion.
 func input(s *journal.State, head *publish.Head) publish.Input {
 	in := publish.Input{Products: make(map[string]publish.Product, len(s.Products)), LastVersion: s.Head.Version, Last: head,
 		Zones: []string{}}
@@ -76,8 +75,8 @@ func input(s *journal.State, head *publish.Head) publish.Input {
 	return in
 }
 
-// Publishable says why a config with these chains would be too long: web servers refuse one above publish.MaxBytes. A
-// tenth is left for names that grow.
+// Publishable returns an error if the config for these chains would exceed nine tenths of publish.MaxBytes, above which web servers
+// refuse it. The last tenth is room for names to grow.
 func Publishable(chains []topology.Chain) error {
 	d := publish.Document{Products: map[string]publish.Product{}}
 	for _, chain := range chains {
@@ -94,7 +93,7 @@ func Publishable(chains []topology.Chain) error {
 	return nil
 }
 
-// shows says whether the document shows the chain as it is.
+// shows reports whether the published config shows the chain's current state.
 func shows(head *publish.Head, c topology.Chain) bool {
 	if head == nil {
 		return false

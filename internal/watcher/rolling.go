@@ -10,13 +10,13 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// rollingWait is since when this leader has seen a version of the rolling restart. Another leader begins the wait anew.
+// rollingWait records since when this leader has seen one version of a rolling restart, for its timeout. A new leader restarts the wait.
 type rollingWait struct {
 	version uint64
 	since   time.Time
 }
 
-// roll makes the next move of the product's rolling restart. It is called when a tick found nothing else to do.
+// roll takes the next step of the product's rolling restart. It runs when a tick has found nothing else to do.
 func (m *Controller) roll(ctx context.Context) (again bool, err error) {
 	p, ok := m.env.Product(m.product)
 	if !ok || p.Open != nil || p.Rolling == nil || !p.Rolling.Unfinished() && p.Rolling.Out == "" {

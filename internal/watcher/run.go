@@ -14,8 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// resume continues the open plan: decide its course, then reach its next steps. Every leader does this; who accepted the
-// plan does not matter.
+// resume decides whether the open plan continues, and runs its next steps. Any leader can do so, whichever accepted the plan.
 func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool, err error) {
 	open := *p.Open
 	failed := ""
@@ -86,8 +85,8 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 	return true, nil
 }
 
-// step reaches the next goal and commits that it is done. It is not done when the
-// plan has to wait, or with an error when this leader cannot go on.
+// step runs the open plan's next step and commits its result. done is false if the plan must wait or, with an error, this leader cannot
+// go on.
 func (m *Controller) step(ctx context.Context, p journal.Product) (done bool, err error) {
 	open := *p.Open
 	step := open.Steps()[open.Next]
@@ -117,7 +116,7 @@ func (m *Controller) step(ctx context.Context, p journal.Product) (done bool, er
 	return m.done(ctx, open, note)
 }
 
-// done commits that the plan's next step is over.
+// done records in the journal that the plan's next step has finished.
 func (m *Controller) done(ctx context.Context, open promote.Progress, note promote.Note) (bool, error) {
 	m.failed, m.failedAt = "", ""
 	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: open.Plan.Actor, Done: &journal.Done{
@@ -131,8 +130,8 @@ func (m *Controller) done(ctx context.Context, open promote.Progress, note promo
 	return true, nil
 }
 
-// lockedOut adds to a step's error that no client can log in at a server of the step. A leader that was elected after
-// the lock was taken has no session there, and cannot have it released.
+// lockedOut adds a hint to a step's error if logins at one of its servers are blocked. A leader elected after the lock was
+// taken has no session there, and cannot release it.
 func (m *Controller) lockedOut(ctx context.Context, p journal.Product, step promote.Step, err error) error {
 	if !errors.Is(err, promote.ErrUnreachable) && (step.Goal != promote.Freed || errors.Is(err, promote.ErrNotYet)) {
 		return err
@@ -147,11 +146,10 @@ func (m *Controller) lockedOut(ctx context.Context, p journal.Product, step prom
 	return err
 }
 
-// ToKill is the instruction in a Status for a person who must kill a server.
+// ToKill returns the text that tells an operator to kill mysqld on the server.
 func ToKill(server string) string { return "kill mysqld on " + server }
 
-// promoted: the chain has another master from now on, and what was seen of it
-// before it was that is no measure.
+// promoted discards probe results from before a promotion, and the high-water mark if the plan accepted data loss.
 func (m *Controller) promoted(plan promote.Plan) {
 	m.settledAt = m.env.Now()
 	m.guarded.Store(&guarded{m.backoffs.at(m.settledAt), m.settledAt})
@@ -160,7 +158,7 @@ func (m *Controller) promoted(plan promote.Plan) {
 	}
 }
 
-// wait notes that the plan cannot continue, and names the server that it waits for.
+// wait records that the plan's next step has failed and will be retried, and shows the error in the status.
 func (m *Controller) wait(open promote.Progress, step promote.Step, err error) {
 	if m.failedAt != stepKey(open) {
 		m.failedSince, m.drained = m.env.Now(), map[string]topology.GTIDSet{}
@@ -173,7 +171,7 @@ func (m *Controller) wait(open promote.Progress, step promote.Step, err error) {
 	m.status.Store(&Status{Verdict: m.Status().Verdict, Waiting: err.Error(), At: m.env.Now()})
 }
 
-// goOn notes that a step takes its time and nothing is wrong.
+// goOn records that a step is still running normally, and shows its progress in the status.
 func (m *Controller) goOn(open promote.Progress, step promote.Step, err error) {
 	if m.underway != stepKey(open) {
 		m.event("step under way", false, "kind", open.Plan.Kind, "step", step, "note", err)
@@ -182,7 +180,7 @@ func (m *Controller) goOn(open promote.Progress, step promote.Step, err error) {
 	m.status.Store(&Status{Verdict: m.Status().Verdict, Waiting: err.Error(), Underway: true, At: m.env.Now()})
 }
 
-// leave ends the open plan before its end.
+// leave aborts or supersedes the open plan, as course says.
 func (m *Controller) leave(ctx context.Context, open promote.Progress, course promote.Course, why string) (again bool, err error) {
 	end := &journal.End{Product: m.product, Plan: open.Plan.ID, Why: why, Outright: open.Undoing, GivesWay: course == promote.GiveWay}
 	c := journal.Command{At: m.env.Now(), Actor: open.Plan.Actor}
@@ -210,12 +208,11 @@ func (m *Controller) leave(ctx context.Context, open promote.Progress, course pr
 	return true, nil
 }
 
-// heirTimeout is how long a failover tries to make its target ready before
-// another heir is tried, if there is one.
+// heirTimeout is how long a failover tries to prepare its target before another server, if there is one, is promoted instead.
 const heirTimeout = 10 * time.Second
 
-// loseHope lets other heirs come before the target of a failover that has failed for that long. The time counts from when
-// the drain last advanced, at the target or at an acker that feeds it: another heir has at least as much to wait for.
+// loseHope makes a failover prefer other servers once its target has failed for heirTimeout. The time restarts whenever the
+// target, or an acker that feeds it, applies more of its relay log: another server would have to wait at least as long.
 func (m *Controller) loseHope(c *topology.Assessment, plan promote.Plan) {
 	if plan.Kind != promote.Failover {
 		return
@@ -229,10 +226,8 @@ func (m *Controller) loseHope(c *topology.Assessment, plan promote.Plan) {
 	}
 }
 
-// settleSessions ends the sessions of earlier leaders on every server that
-// answers, once for this leader and before its first effect there, so that
-// nothing they sent takes effect later (docs/design.md, rule 9). A server that
-// does not answer is settled when it does.
+// settleSessions kills earlier leaders' MySQL sessions, once for each server and before this leader changes it, so that nothing
+// they sent takes effect later (docs/design.md, rule 9). An unreachable server is handled when it answers.
 func (m *Controller) settleSessions(ctx context.Context, c *topology.Assessment) error {
 	if len(m.settled) == len(c.Chain.Servers) && !slices.ContainsFunc(c.Chain.Servers, func(s topology.Server) bool {
 		return !m.settled[s.Name]

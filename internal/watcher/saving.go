@@ -12,19 +12,17 @@ import (
 )
 
 const (
-	// saveTimeout is how long one step waits for transactions to be saved, far below controllerTimeout.
+	// saveTimeout is how long one plan step waits for errant transactions to be saved. It is far below controllerTimeout.
 	saveTimeout = 15 * time.Second
-	// saveAtMost bounds the saving itself. What it has written is not written again by the next.
+	// saveAtMost limits one attempt to save errant transactions. The next attempt does not write again what this one has written.
 	saveAtMost = 30 * time.Minute
 )
 
-// SaveFunc keeps transactions of a server outside of it and returns where. It ends
-// with ctx and may be repeated.
+// SaveFunc copies a server's transactions in set to a store, and returns their location. It ends with ctx, and may be repeated.
 type SaveFunc func(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet) (where string, err error)
 
-// savings are the errant transactions that are being saved. Reading a server's
-// binary log may take longer than a step may wait, so it goes on between the tries
-// of the step, and ends with the leadership.
+// savings saves errant transactions in the background. Reading a binary log may take longer than a step may wait, so a save continues
+// between the step's tries. It ends with the leadership.
 type savings struct {
 	save SaveFunc
 	term context.Context
@@ -48,8 +46,8 @@ func newSavings(term context.Context, save SaveFunc) *savings {
 	return &savings{save: save, term: term, running: map[string]*saving{}}
 }
 
-// await waits for what is being saved, or begins it. While it takes longer than a
-// step may wait, promote.ErrUnderway is wrapped.
+// await starts or joins the save of a server's errant transactions, and returns their location. After saveTimeout it returns
+// promote.ErrUnderway.
 func (s *savings) await(ctx context.Context, product string, epoch uint64, server topology.Server, set topology.GTIDSet) (string, error) {
 	if s.save == nil {
 		return "", errors.New("no store for errant transactions is configured: set \"store\" in the configuration file of this watcher")
@@ -90,7 +88,7 @@ func (s *savings) begin(product string, epoch uint64, server topology.Server, se
 	return one
 }
 
-// forget makes the next caller begin again: what was saved is found in the store.
+// forget drops a finished save, so that the next caller starts a new one, which finds the saved data in the store.
 func (s *savings) forget(product string, server topology.Server, one *saving) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +97,7 @@ func (s *savings) forget(product string, server topology.Server, one *saving) {
 	}
 }
 
-// wait returns when nothing is being saved any more, which needs the end of the term.
+// wait blocks until all saves have ended. Call it after the leadership term has ended.
 func (s *savings) wait() { s.work.Wait() }
 
 func savingKey(product string, server topology.Server) string { return product + "/" + server.Name }

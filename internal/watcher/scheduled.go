@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// scheduled begins the switchover that a person ordered for a time, once that has come. While the chain is not well it
-// tries again until journal.ScheduledTimeout has passed; then the history says why the switchover was not done.
+// scheduled starts a scheduled switchover once it is due. While the chain is unhealthy it retries until
+// journal.ScheduledTimeout, then records in the history why the switchover was skipped.
 func (m *Controller) scheduled(ctx context.Context, p journal.Product, c *topology.Assessment) (accepted bool, err error) {
 	s := *p.Scheduled
 	due, missed := s.Due(p.Chain.Epoch, c.Now)
@@ -47,8 +47,8 @@ func (m *Controller) scheduled(ctx context.Context, p journal.Product, c *topolo
 	return err == nil, err
 }
 
-// forScheduled plans a scheduled switchover, or says everything that is against it now. Nobody watches it, so the chain
-// has to be healthy, where a switchover that a person asks for is also done beside some alerts.
+// forScheduled returns the plan for a scheduled switchover, or all reasons against it. It runs unattended, so the chain must be
+// fully healthy, whereas a manual switchover tolerates some alerts.
 func forScheduled(c *topology.Assessment, s journal.Scheduled) (plan *promote.Plan, against []string) {
 	if c.Chain.Paused(c.Now) {
 		against = append(against, fmt.Sprintf("the product is paused by %s (%s)", c.Chain.Pause.Actor, c.Chain.Pause.Reason))

@@ -9,15 +9,15 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Probe is one watcher's connection to one server.
+// Probe is one watcher's connection to one MySQL server, for pings, status probes and heartbeat writes.
 type Probe interface {
 	// Ping completes handshake and query, and says how the server answered. The
 	// error is nil only with topology.Answered, and holds no secret.
 	Ping(ctx context.Context) (topology.Contact, error)
 	// Lost tells when the server ended the connection of the pings while none was under way.
 	Lost() <-chan struct{}
-	// Look gathers the full facts. With an error there are none. Each call returns other memory: that is how a new
-	// look is told from the one before.
+	// Look runs a status probe. With an error there are no facts. Each call returns a new pointer, which is how a new
+	// result is told from the previous one.
 	Look(ctx context.Context) (*topology.Facts, error)
 	// Beat commits this watcher's row of the heartbeat table, on a connection of its
 	// own. answered says that the server said anything: it is false when ctx ended or
@@ -30,24 +30,23 @@ type Probe interface {
 	Close() error
 }
 
-// The rhythm of a prober. The simulator's has the same.
+// The timing of a prober. The simulator uses the same values.
 const (
 	// PingDeadline is how long one ping may take; the server is silent after that.
 	PingDeadline = 800 * time.Millisecond
-	// LookEvery is the time between two full looks at a server that answers.
+	// LookEvery is the time between two status probes of a server that answers.
 	LookEvery = time.Second
-	// LookDeadline bounds one full look.
+	// LookDeadline limits one status probe.
 	LookDeadline = 900 * time.Millisecond
-	// QuickLook bounds a look that is sent in the place of a ping.
+	// QuickLook limits a status probe that replaces a ping.
 	QuickLook = 50 * time.Millisecond
-	// Hopeless is how long a ping may run before fresh looks stop waiting for it.
+	// Hopeless is how long a ping may run before on-demand probes stop waiting for the server.
 	Hopeless = 200 * time.Millisecond
 
 	lookEveryStalled = 200 * time.Millisecond // at a master whose commits wait for an acknowledgement
 )
 
-// serverProber watches one server: a cheap ping at the probe rate, the full facts
-// every second or when asked for.
+// serverProber monitors one server: a cheap ping at the policy's probe rate, and a full status probe every second or on demand.
 type serverProber struct {
 	watcher string // this one's name
 	server  topology.Server
@@ -77,7 +76,7 @@ func newServerProber(watcher string, server topology.Server, probe Probe, every 
 		pace: &pace{}, changed: changed, wanted: make(chan chan struct{}, 16)}
 }
 
-// run probes until ctx ends. It owns the probe.
+// run probes the server until ctx ends, then closes the connection.
 func (s *serverProber) run(ctx context.Context) {
 	defer s.probe.Close()
 	defer s.endHeartbeats()
@@ -117,7 +116,8 @@ func (s *serverProber) run(ctx context.Context) {
 	}
 }
 
-// lookAlone says whether a look took the place of the ping that is due. With many servers that saves a fifth of the pings.
+// lookAlone runs a due status probe in place of the next ping, and reports whether that worked. With many servers it saves a
+// fifth of the pings.
 func (s *serverProber) lookAlone(ctx context.Context) bool {
 	if !s.quick || !s.pace.many.Load() {
 		return false
@@ -132,7 +132,7 @@ func (s *serverProber) lookAlone(ctx context.Context) bool {
 	return true
 }
 
-// once pings, and looks when that is due, asked for, or new.
+// once pings the server, then runs a status probe if one is due, was asked for, or the contact has changed.
 func (s *serverProber) once(ctx context.Context, asked bool) {
 	sent := time.Now()
 	s.mu.Lock()
@@ -200,8 +200,8 @@ func (s *serverProber) look(ctx context.Context, within time.Duration) error {
 	return nil
 }
 
-// turned says that the leader should judge the chain now, and not at its next tick: the server was opened or closed, its
-// replication began or ended, or commits wait for an acknowledgement.
+// turned reports whether a server has changed so that the leader should judge the chain at once: it became writable or
+// read-only, its replication started or stopped, or commits began to wait for an acknowledgement.
 func turned(was, now *topology.Facts) bool {
 	link := func(f *topology.Facts) (l topology.Link) {
 		if f.Link != nil {
@@ -214,7 +214,7 @@ func turned(was, now *topology.Facts) bool {
 		now.Source.Waiting > 0
 }
 
-// showLag says whether there are heartbeats whose age shows this server's lag.
+// showLag sets whether this server's replication lag is read from the heartbeat table.
 func (s *serverProber) showLag(shows bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -227,9 +227,8 @@ func (s *serverProber) wantsLag() bool {
 	return s.showsLag
 }
 
-// ask asks for a full look at once and returns when it is done, or when the
-// server keeps it waiting: a silent one is not asked again. One that refused is,
-// for it answers at once and may be back.
+// ask requests an immediate status probe and waits for it. It skips a silent server, but not one that refused the connection, which
+// answers at once and may be back.
 func (s *serverProber) ask(ctx context.Context) {
 	s.mu.Lock()
 	hopeless := s.seen.Hopeless() || (!s.pinging.IsZero() && time.Since(s.pinging) > Hopeless)
@@ -249,7 +248,7 @@ func (s *serverProber) ask(ctx context.Context) {
 	}
 }
 
-// isNew says that the server has not been asked for anything yet.
+// isNew reports whether the server's first ping has not ended yet.
 func (s *serverProber) isNew() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

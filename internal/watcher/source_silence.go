@@ -6,23 +6,21 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// sourceSilence is when a replica was first seen to have heard what it last heard. A replica calculates its silence with
-// its own clock. After that clock is set back, the replica would seem to hear a frozen source for as long as the clock
-// was set back. Repeated looks show the silence by a clock that is never set.
+// sourceSilence measures, by the watcher's monotonic clock, how long a replica has heard nothing from its source. The replica's own
+// figure uses its wall clock: after that is set back, it would seem to hear a frozen source for as long.
 type sourceSilence struct {
 	source, signs string
 	since         time.Time
 }
 
-// clockSlack is how much the replica's silence may differ from what was seen: up
-// to the time between two looks and a heartbeat more, hardly less.
+// These bound how far the silence that a replica reports may differ from the measured one: it may be longer by
+// the time between two probes plus a heartbeat, but hardly shorter.
 const (
 	clockSlackMore = 2*LookEvery + time.Second
 	clockSlackLess = 300 * time.Millisecond
 )
 
-// corrected returns the link with its silence as it was seen, where the replica's word
-// for it cannot be.
+// corrected returns the link with the measured Silence if the replica's own figure is implausible, and otherwise unchanged.
 func (h *sourceSilence) corrected(link *topology.Link, at time.Time) *topology.Link {
 	if link == nil || link.Signs == "" {
 		*h = sourceSilence{}

@@ -11,24 +11,24 @@ import (
 )
 
 const (
-	// controllerTimeout is how long a controller may take from one question to the world around it to the next. One step
-	// waits for half a minute at most, and one that needs longer is tried again.
+	// controllerTimeout is how long a controller may go without a call to its Environment before it counts as stalled. A step waits at
+	// most half a minute, and is then retried.
 	controllerTimeout = 2 * time.Minute
-	// probeTimeout is how long one ping or look may take. Both have deadlines of about a second.
+	// probeTimeout is how long one ping or probe may hang before its prober counts as stalled. Both have deadlines of about a
+	// second.
 	probeTimeout = time.Minute
-	// leadTimeout is how long the leader may take to look through the inventory.
+	// leadTimeout is how long the leader's scan of the inventory may take before it counts as stalled.
 	leadTimeout = time.Minute
 )
 
-// Stalled returns which loop has not come round for too long and for how long that is, "" when all do: the controllers,
-// the probers, and the loop that starts the controllers. The object store and the other watchers hold up none of them.
-// ran is for how long the process ran since the last call.
+// Stalled returns which loop is stuck and for how long, or "": a controller, a prober, or the loop that starts controllers. None of them
+// waits for an object store or another watcher. ran is how long the process has run since the last call.
 func (w *Watcher) Stalled(ran time.Duration) (what string, age time.Duration) {
 	w.stalls.Advance(ran)
 	return w.stalls.Stalled()
 }
 
-// monitoredEnv is the world around a controller, whose every question is a sign of life.
+// monitoredEnv wraps a controller's Environment, and reports its calls to the stall detector as progress.
 type monitoredEnv struct {
 	Environment
 	loop *stall.Loop
@@ -59,7 +59,7 @@ func (b *monitoredEnv) World(chain topology.Chain) promote.World {
 	return b.Environment.World(chain)
 }
 
-// monitoredProbes have every probe show that its prober does not hang in it.
+// monitoredProbes wraps dial, so that the stall detector sees a prober that hangs in a ping or probe.
 func monitoredProbes(stalls *stall.Detector, dial func(topology.Server) Probe) func(topology.Server) Probe {
 	return func(s topology.Server) Probe {
 		return &monitoredProbe{dial(s), stalls.Loop("the prober of "+s.Name, probeTimeout)}

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// FurtherStore gets a copy of each published document.
+// FurtherStore is an additional object store that gets a copy of each published config.
 type FurtherStore struct {
 	Name   string
 	Mirror *publish.Mirror
@@ -17,7 +17,7 @@ type FurtherStore struct {
 	Refused error
 }
 
-// Stored is what an object store is known to hold.
+// Stored says which version of the published config an object store holds, and the result of the latest write.
 type Stored struct {
 	Name    string // empty for the first one
 	Version uint64
@@ -27,7 +27,7 @@ type Stored struct {
 	Behind time.Time
 }
 
-// tried returns what is known after a try to have the store hold the newest document. version is what it has.
+// tried returns the status after an attempt to write the newest config. version is what the store holds now.
 func (s Stored) tried(version, newest uint64, err error, now time.Time) Stored {
 	s.Version, s.Err, s.At = version, err, now
 	switch {
@@ -39,10 +39,10 @@ func (s Stored) tried(version, newest uint64, err error, now time.Time) Stored {
 	return s
 }
 
-// newestSince is the newest version, of which one was read before the lock was taken: the journal may have gone on since.
+// newestSince returns the newest config version: read, which was fetched before w.mu was taken, or a later one from the journal.
 func (w *Watcher) newestSince(read uint64) uint64 { return max(read, w.refused.version) }
 
-// Stores is what this watcher knows of all stores of the published config, the first one first.
+// Stores returns the status of each object store of the published config, the primary first.
 func (w *Watcher) Stores() []Stored {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -56,15 +56,15 @@ func (w *Watcher) Stores() []Stored {
 	return out
 }
 
-// furtherStore is one with the loop that looks after it.
+// furtherStore is the state of the loop that keeps one mirror store of the published config up to date.
 type furtherStore struct {
 	FurtherStore
 	soon   chan struct{} // it should be brought up to date
 	stored Stored        // with the watcher's lock
 }
 
-// storesLack notes that a document was announced, or that this watcher leads from now on and does not know what the
-// stores have. The lock is held.
+// storesLack marks all stores as lacking the newest config, after a new version or an election. Off the leader it clears the mark.
+// The caller holds w.mu.
 func (w *Watcher) storesLack(now time.Time) {
 	all := []*Stored{&w.stored}
 	for _, s := range w.further {
@@ -80,7 +80,7 @@ func (w *Watcher) storesLack(now time.Time) {
 	}
 }
 
-// storeAll has every loop look at its store at once.
+// storeAll makes every store's loop check its store at once.
 func (w *Watcher) storeAll() {
 	notify(w.storeSoon)
 	for _, s := range w.further {
@@ -91,8 +91,7 @@ func (w *Watcher) storeAll() {
 	}
 }
 
-// storeFurther keeps one further store up to date while this watcher leads. It waits for no other store, and nothing waits
-// for it.
+// storeFurther keeps one mirror store's config up to date while this watcher leads. It waits for no other store, and nothing waits for it.
 func (w *Watcher) storeFurther(ctx context.Context, s *furtherStore) {
 	var looked time.Time
 	for ctx.Err() == nil {
@@ -121,7 +120,7 @@ func (w *Watcher) storeFurther(ctx context.Context, s *furtherStore) {
 	}
 }
 
-// putFurther has a further store hold the newest document. wrong is what a look at it found just now.
+// putFurther writes the newest config to a mirror store. wrong is the error from reading that store just before, if any.
 func (w *Watcher) putFurther(ctx, try context.Context, s *furtherStore, wrong error) {
 	switch {
 	case errors.Is(wrong, publish.ErrDamaged): // and is replaced now
@@ -141,7 +140,7 @@ func (w *Watcher) putFurther(ctx, try context.Context, s *furtherStore, wrong er
 	w.noteFurther(ctx, s, has, err)
 }
 
-// noteFurther notes what the store has, nil when it has no good document or does not answer.
+// noteFurther records which config a mirror store holds. has is nil if the store has no valid one or does not answer.
 func (w *Watcher) noteFurther(ctx context.Context, s *furtherStore, has *publish.Head, err error) {
 	newest := w.machine.head().Version
 	w.mu.Lock()

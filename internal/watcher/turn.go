@@ -6,26 +6,25 @@ import (
 	"time"
 )
 
-// turn is when in each round something is done that thousands do as often, as a part of the round. Who was late is in turn
-// again the next time. Else one moment without a processor brings them all together, and from then on they get in each
-// other's way, again and again.
+// turn is a periodic task's offset within its interval, as a fraction. A late task returns to its phase. Otherwise one CPU stall would
+// synchronize thousands of tasks for good.
 type turn float64
 
 func newTurn() turn { return turn(rand.Float64()) }
 
-// round is the number of the round at a time of the pace's clock, and how long the next is away.
+// round returns the number of the period at the given time of the pacer's clock, and the time left until the next period.
 func (t turn) round(at, every time.Duration) (number int64, left time.Duration) {
 	at += time.Duration(float64(t) * float64(every))
 	return int64(at / every), every - at%every
 }
 
-// atMostEarly is by which part of a round something is done before its turn, so that the watchers of a trio do not ask in step.
+// atMostEarly limits how early a periodic task runs, to 1/10 of its interval. The jitter keeps the watchers from probing in step.
 const atMostEarly = 10
 
-// early is a turn that comes a little before this one, each time by another time.
+// early returns the phase moved a little earlier, by a random amount.
 func (t turn) early() turn { return t + turn(rand.Float64()/atMostEarly) }
 
-// next is how long to wait for the next turn.
+// next returns the wait until the task's next run.
 func (t turn) next(at, every time.Duration) time.Duration {
 	_, left := t.round(at, every)
 	if left <= every/atMostEarly {
@@ -34,7 +33,7 @@ func (t turn) next(at, every time.Duration) time.Duration {
 	return left
 }
 
-// looking says which of the pings comes with a look: always one in so many, and as many servers with each.
+// looking decides which pings are followed by a status probe: every nth, spread evenly over the servers.
 type looking struct {
 	turn  turn
 	every time.Duration
@@ -47,7 +46,7 @@ func newLooking(pings turn, every time.Duration) looking {
 	return looking{turn: (pings + 0.5 + turn(rand.IntN(int(n)))) / turn(n), every: n * every}
 }
 
-// next is the age at which the latest look is too old.
+// next returns the age of the latest status probe at which the next one is due. It is unlimited if this period has had its probe.
 func (l *looking) next(p *pace) time.Duration {
 	if p.round(l.turn, l.every) == l.last {
 		return math.MaxInt64

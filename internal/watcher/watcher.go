@@ -42,7 +42,7 @@ type Publisher interface {
 	Resign()
 }
 
-// Config says how a watcher is made.
+// Config has the settings and dependencies of a Watcher.
 type Config struct {
 	ID     string
 	Logger hclog.Logger
@@ -70,7 +70,8 @@ type Config struct {
 	Beside []func(ctx context.Context)
 }
 
-// Watcher is one of the trio.
+// Watcher is one member of the failoverd cluster. It probes all servers and, while it leads, runs the controllers and publishes the
+// config.
 type Watcher struct {
 	cfg       Config
 	log       hclog.Logger
@@ -107,14 +108,14 @@ type Watcher struct {
 	refused     refusal
 }
 
-// refusal is a document of the journal that no trusted key signed.
+// refusal records a published config in the journal that no trusted key has signed.
 type refusal struct {
 	version uint64
 	why     error
 	at      time.Time
 }
 
-// New returns a watcher. Machine goes into the raft node that Run is given.
+// New returns a watcher. Pass its Machine to the Raft node that Run is given.
 func New(cfg Config) *Watcher {
 	w := &Watcher{cfg: cfg, log: cfg.Logger, feed: publish.NewFeed(), announcing: semaphore.NewWeighted(1),
 		moved: make(chan struct{}, 1), storeSoon: make(chan struct{}, 1),
@@ -143,13 +144,13 @@ func New(cfg Config) *Watcher {
 // Machine is the raft state machine of this watcher.
 func (w *Watcher) Machine() *Machine { return w.machine }
 
-// Feed serves the newest published document to followers.
+// Feed returns the feed that serves the newest published config to web servers.
 func (w *Watcher) Feed() *publish.Feed { return w.feed }
 
-// State is a copy of the journal's state as this watcher has it.
+// State returns a read-only copy of this watcher's journal state.
 func (w *Watcher) State() *journal.State { return w.machine.view() }
 
-// Has says whether there is such a product, at less cost than State.
+// Has reports whether the product exists. It is cheaper than State.
 func (w *Watcher) Has(product string) bool {
 	_, ok := w.machine.product(product)
 	return ok
@@ -162,8 +163,7 @@ func (w *Watcher) Changed() <-chan struct{} {
 	return w.changed
 }
 
-// journalMoved is called after every change of the journal. It tells the waiting callers, and wakes the controller of
-// the product, so that a plan is taken up at once.
+// journalMoved notifies waiting callers of a change of the journal, and wakes the product's controller so that a plan starts at once.
 func (w *Watcher) journalMoved(c journal.Command) {
 	// These come all the time, and change nothing that a prober or a controller goes by.
 	routine := c.HighWater != nil || c.Publish != nil || c.News != nil || c.SessionChange != nil || c.Revoke != nil || c.Refusal != nil
@@ -189,8 +189,7 @@ func (w *Watcher) journalMoved(c journal.Command) {
 	}
 }
 
-// settledAt is when the journal last recorded a change of the chain. Later looks show the present chain, whichever
-// watcher leads.
+// settledAt returns when the journal last recorded a change of the chain. Later probe results are valid, whichever watcher leads.
 func (w *Watcher) settledAt(product string) time.Time {
 	if all := w.settled[""]; all.After(w.settled[product]) {
 		return all
@@ -198,12 +197,12 @@ func (w *Watcher) settledAt(product string) time.Time {
 	return w.settled[product]
 }
 
-// View is what this watcher sees of a chain. With look, it examines the servers again first.
+// View returns this watcher's probe results for a chain. With look, it probes the servers first.
 func (w *Watcher) View(ctx context.Context, product string, look bool) topology.View {
 	return w.probers.view(ctx, product, look)
 }
 
-// Facts are the latest that this watcher has of a server, nil when there are none.
+// Facts returns this watcher's latest probe result for a server, or nil.
 func (w *Watcher) Facts(product, server string) *topology.Facts {
 	return w.probers.facts(product, server)
 }
@@ -220,8 +219,8 @@ func (w *Watcher) Controller(product string) (Status, bool) {
 	return m.Status(), true
 }
 
-// Case gathers what there is to judge a product by, on the leader with the
-// high-water mark that its controller has, which the journal's is behind by seconds.
+// Case collects what the failover rules need to judge a product; with look, it probes first. The leader adds its controller's high-water
+// mark, which is seconds ahead of the journal's.
 func (w *Watcher) Case(ctx context.Context, product string, look bool) (topology.Case, error) {
 	p, ok := w.machine.product(product)
 	if !ok {
@@ -262,7 +261,7 @@ func (w *Watcher) Propose(ctx context.Context, c journal.Command) (plan uint64, 
 // proposeTimeout is how long a command may take to be committed.
 const proposeTimeout = 3 * time.Second
 
-// Run works until ctx ends.
+// Run probes the servers, leads when elected and keeps the object stores up to date, until ctx ends.
 func (w *Watcher) Run(ctx context.Context, node Node) {
 	w.node = node
 	var wg sync.WaitGroup
@@ -280,7 +279,7 @@ func (w *Watcher) Run(ctx context.Context, node Node) {
 	w.probers.wait()
 }
 
-// watch keeps the probers in step with the inventory and wakes the controllers.
+// watch starts and stops probers as the inventory changes, until ctx ends.
 func (w *Watcher) watch(ctx context.Context) {
 	for {
 		w.mu.Lock()
@@ -318,7 +317,7 @@ func (w *Watcher) slowed(slow bool) {
 	w.log.Info("servers are probed as often as they should be again")
 }
 
-// wake lets the controller of a product think at once.
+// wake makes the product's controller tick at once.
 func (w *Watcher) wake(product string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -327,7 +326,7 @@ func (w *Watcher) wake(product string) {
 	}
 }
 
-// serveHead is called for every head that the journal takes up.
+// serveHead verifies a new config from the journal, serves it to web servers and wakes the loops that store it.
 func (w *Watcher) serveHead(h journal.Head) {
 	head, err := w.announced.Load(), error(nil)
 	if head == nil || !bytes.Equal(head.Bytes, h.Body) {
@@ -346,7 +345,7 @@ func (w *Watcher) serveHead(h journal.Head) {
 	w.storeAll()
 }
 
-// announce commits a rendered document; every watcher serves it from then on.
+// announce commits a rendered config to the journal. Every watcher serves it from then on.
 func (w *Watcher) announce(ctx context.Context, head *publish.Head) error {
 	if head.Document.Version <= w.machine.head().Version {
 		return nil // found in the store, and known
@@ -358,8 +357,8 @@ func (w *Watcher) announce(ctx context.Context, head *publish.Head) error {
 
 func (w *Watcher) input() publish.Input { return input(w.machine.view(), w.feed.Head()) }
 
-// sayRefused tells of a refused document that stayed the newest. At a start the journal brings old ones first, and
-// their key may be gone since.
+// sayRefused logs an error if the newest config has stayed unverifiable for refusedFor. At startup the journal first replays old
+// ones, whose key may be gone.
 func (w *Watcher) sayRefused() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -379,8 +378,7 @@ const (
 	storeAtom = 10 * time.Second // how long one try may take
 )
 
-// store keeps the object store up to date while this watcher leads. A store that
-// is away delays nothing but itself.
+// store keeps the primary object store's config up to date while this watcher leads. An unreachable store delays nothing else.
 func (w *Watcher) store(ctx context.Context) {
 	var looked time.Time
 	for ctx.Err() == nil {
@@ -407,7 +405,7 @@ func (w *Watcher) store(ctx context.Context) {
 	}
 }
 
-// putHead has the store hold the newest document. With look it finds out whether it still does.
+// putHead writes the newest config to the primary object store. With look, it first rereads the store to detect outside changes.
 func (w *Watcher) putHead(ctx context.Context, look bool) {
 	in := w.input()
 	if len(in.Products) == 0 && w.feed.Head() == nil {
@@ -437,14 +435,14 @@ func (w *Watcher) putHead(ctx context.Context, look bool) {
 	}
 }
 
-// Leading says whether this watcher leads and has controllers.
+// Leading reports whether this watcher is the leader and runs the controllers.
 func (w *Watcher) Leading() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.leading
 }
 
-// leadWhenElected leads whenever this node is elected.
+// leadWhenElected runs the leader's work in each term that this node wins, until ctx ends.
 func (w *Watcher) leadWhenElected(ctx context.Context) {
 	for {
 		term, err := w.node.AwaitTerm(ctx)
@@ -459,7 +457,7 @@ func (w *Watcher) leadWhenElected(ctx context.Context) {
 	}
 }
 
-// mergeCancel returns term, ended by ctx as well.
+// mergeCancel returns a context that ends when either term or ctx does.
 func mergeCancel(ctx, term context.Context) (context.Context, context.CancelFunc) {
 	out, cancel := context.WithCancelCause(term)
 	stop := context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })

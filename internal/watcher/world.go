@@ -10,8 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// world is the servers as one leadership works on them: connections are kept
-// from plan to plan, for a new one would cost its time within an outage.
+// world holds the leader's MySQL connections for one term. They are kept between plans, because connecting would lengthen an outage.
 type world struct {
 	open    func(topology.Server) promote.Server
 	publish func(ctx context.Context, product string) error
@@ -25,7 +24,7 @@ func newWorld(open func(topology.Server) promote.Server, publish func(context.Co
 	return &world{open: open, publish: publish, savings: s, servers: map[string]promote.Server{}}
 }
 
-// chainWorld is the world as the plan of one chain sees it.
+// chainWorld implements promote.World for one chain's plans: servers, guards, web servers and saving of errant transactions.
 type chainWorld struct {
 	*world
 	Guards
@@ -76,7 +75,7 @@ func (w *world) Pause(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-// close ends the connections of adapters that have any. The term is over.
+// close waits for running saves and closes all MySQL connections, at the end of a term.
 func (w *world) close() {
 	w.savings.wait()
 	w.mu.Lock()

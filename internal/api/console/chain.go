@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Verdict names the rule that fits a chain, and the server that it is about.
+// Verdict formats a verdict as the name of its rule, followed by its server if it has one.
 func Verdict(v topology.Verdict) string {
 	if v.Server == "" {
 		return string(v.Rule)
@@ -17,10 +17,10 @@ func Verdict(v topology.Verdict) string {
 	return string(v.Rule) + " " + v.Server
 }
 
-// Action names what a rule asks for, as the history names the plan that does it.
+// Action returns the display name of a rule's action, which is the name of its plan in the history.
 func Action(a topology.Action) string { return promote.Plan{Kind: promote.Kind(a)}.Name() }
 
-// VerdictStyle is good when nothing is to be done, and bad when the chain lost something.
+// VerdictStyle returns the colour of a verdict: good if no action is needed, bad for a failover, alert, fence or quarantine, else warn.
 func VerdictStyle(v topology.Verdict) Style {
 	switch v.Action {
 	case topology.None:
@@ -31,7 +31,7 @@ func VerdictStyle(v topology.Verdict) Style {
 	return Warn
 }
 
-// Progress says how far an open plan is.
+// Progress describes an open plan and its current step in one line.
 func Progress(open promote.Progress) string {
 	text := fmt.Sprintf("plan %d, %s", open.Plan.ID, open.Plan.Name())
 	if open.Plan.From != "" {
@@ -47,8 +47,8 @@ func Progress(open promote.Progress) string {
 	return text
 }
 
-// Waiting distinguishes a step that only takes time from one that waits for a server. A watcher of the first release
-// shows this only in the text.
+// Waiting describes what a plan waits for. The prefix "waiting: " is left out for a step that only takes time, which underway says, or the
+// text from a watcher of the first release.
 func Waiting(waiting string, underway bool) string {
 	// What follows is why the server cannot be asked, which goes by itself.
 	text, _, ok := strings.Cut(waiting, ": "+promote.ErrUnderway.Error())
@@ -58,7 +58,7 @@ func Waiting(waiting string, underway bool) string {
 	return "waiting: " + Cause(waiting)
 }
 
-// Promise says where an acknowledged write is, empty when that is not known.
+// Promise says whether acknowledged writes are on the acker's disk or only in its memory. It returns "" if unknown.
 func Promise(p topology.Promise) string {
 	switch p {
 	case topology.OnDisk:
@@ -69,12 +69,12 @@ func Promise(p topology.Promise) string {
 	return ""
 }
 
-// Throttle says that commits are delayed by so many microseconds, and why.
+// Throttle returns the sentence that flow control delays commits by micros microseconds.
 func Throttle(micros int64) string {
 	return fmt.Sprintf("flow control delays commits by %.1f ms, so that the candidate keeps up", float64(micros)/1000)
 }
 
-// Estimate is a time in milliseconds that is only roughly known, so that a page does not change with every refresh.
+// Estimate formats milliseconds roughly, such as "~3s", so that a page does not change with every refresh.
 func Estimate(ms int64) string {
 	if ms < 1000 {
 		return "<1s"

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// Lost has a sentence for each thing that a failover from this server, or a rebuild, may lose.
+// Lost returns a sentence for each thing that a failover from this server, or a rebuild, may lose.
 func Lost(from string, loss *promote.Loss) []string {
 	if len(loss.Reasons) > 0 && from == "" { // of a rebuild
 		return loss.Reasons
@@ -38,7 +38,7 @@ func Lost(from string, loss *promote.Loss) []string {
 	return append(out, fmt.Sprintf("%s was not probed since this watcher leads: how much it committed is not known", from))
 }
 
-// TwoMasters says who must be fenced by hand before a failover with this loss, empty when nobody must.
+// TwoMasters names the server to fence by hand before a failover with this loss. It returns "" if there is none.
 func TwoMasters(from string, loss *promote.Loss) string {
 	switch {
 	case slices.Contains(loss.Absent, from):

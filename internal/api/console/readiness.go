@@ -7,7 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Outlook is what the loss of one host would do, in words.
+// Outlook describes what the loss of one host would do to writes.
 type Outlook struct {
 	Answer   topology.Answer
 	OfMaster bool
@@ -15,7 +15,7 @@ type Outlook struct {
 	Text string
 }
 
-// Readiness has an outlook for the master's host, then for each acker's. There is none once the verdict says that the master is lost.
+// Readiness describes the effect of losing the master's host, then each acker's. It returns nil if the master is already lost.
 func Readiness(ready promote.Readiness, v topology.Verdict) (out []Outlook) {
 	if v.Action == topology.Failover || v.Row().BlocksFailover != "" {
 		return nil

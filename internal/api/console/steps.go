@@ -20,7 +20,7 @@ func PlainStep(line string) string {
 	return parts.Replace(s.sentence())
 }
 
-// Cause returns the error of a step without the step's line, with which it begins. It names the step's server if the rest does not.
+// Cause returns a step's error without the step's log line at its start. It adds the server's name if the rest lacks it.
 func Cause(stepError string) string {
 	line, cause, _ := strings.Cut(stepError, ": ")
 	switch s, known := readStep(line); {
@@ -32,7 +32,7 @@ func Cause(stepError string) string {
 	return cause
 }
 
-// StepFailure is the error of a step for a text that does not name the step otherwise, such as the reason why a plan was given up.
+// StepFailure formats a step's error as "cause (step: what it does)", for texts that do not otherwise name the step.
 func StepFailure(stepError string) string {
 	line, cause, _ := strings.Cut(stepError, ": ")
 	if _, known := readStep(line); !known || cause == "" {
@@ -41,7 +41,7 @@ func StepFailure(stepError string) string {
 	return cause + " (step: " + PlainStep(line) + ")"
 }
 
-// loggedStep is the parts of a step's line.
+// loggedStep is a plan step parsed from its log line.
 type loggedStep struct {
 	goal                         promote.Goal
 	server, source, others, need string
@@ -61,7 +61,7 @@ func readStep(line string) (s loggedStep, known bool) {
 	return s, s.sentence() != ""
 }
 
-// sentence is the step's row of sentences, unless the step lacks a part or has one that changes its meaning.
+// sentence returns the sentence that describes the step, with placeholders such as SERVER. It returns "" for an unknown step.
 func (s loggedStep) sentence() string {
 	switch {
 	case s.goal == promote.Standing:
@@ -80,7 +80,7 @@ func (s loggedStep) sentence() string {
 	return sentences[s.goal]
 }
 
-// sentences say what the steps do. Their names are in journals and logs, and say little to a newcomer.
+// sentences describe each goal in plain words, because the goals' names in journals and logs say little to a newcomer.
 var sentences = map[promote.Goal]string{
 	promote.Revoked:          "SERVER stops receiving from its source",
 	promote.Drained:          "SERVER executes all that it received",

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// Took writes milliseconds as people read them.
+// Took formats a duration in milliseconds precisely, such as "250 ms" or "12.5 s".
 func Took(ms int64) string {
 	ms = max(ms, 0) // the clocks of two leaders differ
 	d := time.Duration(ms) * time.Millisecond
@@ -19,7 +19,7 @@ func Took(ms int64) string {
 	return d.Round(time.Second).String()
 }
 
-// Age is a length of time as people say it, from milliseconds.
+// Age formats a duration in milliseconds in one coarse unit, such as "5 min" or "3 days".
 func Age(ms int64) string {
 	d := time.Duration(ms) * time.Millisecond
 	switch {
@@ -37,7 +37,7 @@ func Age(ms int64) string {
 	return fmt.Sprintf("%d days", int(d.Hours()/24))
 }
 
-// Size is a number of bytes as people say it.
+// Size formats a number of bytes with a decimal unit, such as "1.5 GB".
 func Size(n int64) string {
 	units := []string{"B", "kB", "MB", "GB", "TB", "PB"}
 	value, unit := float64(n), 0
@@ -54,7 +54,7 @@ func Size(n int64) string {
 // Style is how a word looks on a terminal, as an SGR code.
 type Style string
 
-// The styles, by what they say of a word.
+// The text styles. Good is green, Warn yellow and Bad red.
 const (
 	Plain Style = ""
 	Bold  Style = "1"
@@ -64,7 +64,7 @@ const (
 	Bad   Style = "31"
 )
 
-// Cut shortens a text to a width, with a mark at its end.
+// Cut shortens text to width characters, and ends it with "…" if it was longer.
 func Cut(text string, width int) string {
 	if utf8.RuneCountInString(text) <= width {
 		return text

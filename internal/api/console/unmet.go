@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Unmet says which requirements servers fail, what follows from that, and what helps. Servers with the same fault share
-// a text. What a person chose in the inventory is left out, and so is a doubt while its cause is listed.
+// Unmet describes the requirements that servers fail, with consequence and fix. Servers with the same fault share a text. It omits
+// what the operator chose in the inventory, and doubted data while its cause is listed.
 func Unmet(byServer map[string][]topology.Unmet) []string {
 	var faults []string
 	servers := map[string][]string{}
@@ -37,6 +37,7 @@ func Unmet(byServer map[string][]topology.Unmet) []string {
 	return faults
 }
 
+// skipsRows reports whether the unmet requirement makes the replica's applier skip rows.
 func skipsRows(u topology.Unmet) bool {
 	return slices.ContainsFunc(topology.Requirements, func(r topology.Requirement) bool {
 		return r.Name == u.Requirement && r.Skips == topology.InApplier

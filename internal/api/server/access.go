@@ -61,7 +61,7 @@ func (h *handler) authorize(who access, next http.Handler) http.Handler {
 	})
 }
 
-// check returns why the caller may not make the request, or nil.
+// check returns a Forbidden error if the caller may not make the request, and nil otherwise.
 func (a access) check(caller pki.Identity, r *http.Request) *api.Error {
 	switch {
 	case a.roles == nil:
@@ -87,8 +87,8 @@ func (h *handler) forbid(w http.ResponseWriter, r *http.Request, why, help strin
 	writeError(w, &api.Error{Code: api.Forbidden, Message: why, Help: help})
 }
 
-// actor returns the caller's name for the history. It is the certificate's name, or api.ActorHeader for panel users and without TLS.
-// All who work on an enrolled watcher share its certificate, so the user of the command line stands before its name.
+// actor returns the caller's name for the history: the certificate's name, or api.ActorHeader for panel users and without TLS. All users
+// of an enrolled watcher share its certificate, so a command run there is recorded as USER@WATCHER.
 func actor(r *http.Request) string {
 	if user, _, _ := strings.Cut(nameIn(r, api.ActorHeader), "@"); user != "" && via(r) == api.ViaCLI && pki.Role(r.TLS) == pki.RoleWatcher {
 		return printable.Name(user + "@" + pki.Subject(r.TLS))

@@ -87,7 +87,7 @@ func (c *Certificates) closeOldConnection(w http.ResponseWriter, r *http.Request
 	}
 }
 
-// contacts returns the latest certificate of each owner that was recorded.
+// contacts returns the most recently seen certificate of each owner, and when it was seen.
 func (c *Certificates) contacts() []control.Contact {
 	if c == nil {
 		return nil
@@ -125,7 +125,7 @@ func (h *handler) certificatesInUse(now time.Time) []api.Certificate {
 	})
 }
 
-// expiring returns the certificates that have expired or expire within a month. A bound caller learns only of its own.
+// expiring returns the certificates that have expired or expire within a month. A caller limited to products sees only its own.
 func (h *handler) expiring(caller pki.Identity, now time.Time) []api.Certificate {
 	all := slices.DeleteFunc(h.certificatesInUse(now), func(one api.Certificate) bool {
 		return len(caller.Products) > 0 && (one.Role != caller.Role || one.Name != caller.Name)

@@ -12,7 +12,7 @@ func (h *handler) hosts(context.Context, *call) (any, error) {
 	return h.Control.Hosts(h.Certificates.contacts()), nil
 }
 
-// refresh answers an enrolled host's timer. A renewed certificate is for the key that the connection has proved.
+// refresh answers an enrolled host's periodic refresh. A renewed certificate is issued for the key of the TLS connection.
 func (h *handler) refresh(ctx context.Context, c *call, report api.HostReport) (any, error) {
 	if c.request.TLS == nil {
 		return nil, api.BadRequestf("a certificate is renewed only over a connection that shows it")

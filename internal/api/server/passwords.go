@@ -2,7 +2,7 @@ package server
 
 import "net/http"
 
-// passwordsHeader is 1 in the answers to other watchers: see KeepsPasswords.
+// passwordsHeader is set to 1 in responses to other watchers, to say that this one supports per-product passwords.
 const passwordsHeader = "Failoverd-Passwords"
 
 // KeepsPasswords reports whether the watcher that sent header uses the passwords that products have in the journal.

@@ -42,7 +42,7 @@ func (h *handler) answersHere(w http.ResponseWriter, r *http.Request, to answere
 	return false
 }
 
-// stillLeads reports whether a watcher that takes itself for the leader is right. One that was frozen or cut off may not be.
+// stillLeads reports whether a majority still accepts this watcher as the leader. One that was frozen or cut off may be deposed.
 func (h *handler) stillLeads(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
@@ -53,7 +53,7 @@ func (h *handler) stillLeads(ctx context.Context) bool {
 	return err == nil
 }
 
-// namePeers tells the client where else to ask.
+// namePeers adds the other watchers' URLs to the response, so that the client can try them.
 func (h *handler) namePeers(w http.ResponseWriter) {
 	for _, peer := range h.Members.Watchers() {
 		if peer.ID != h.Node.ID() && peer.API != "" {

@@ -69,7 +69,7 @@ func (h *handler) serveUntilRevoked(w http.ResponseWriter, r *http.Request, who 
 // wasRevoked reports whether the context of a request has ended because its certificate was revoked.
 func wasRevoked(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errRevoked) }
 
-// refuseRevoked answers a caller whose certificate is revoked, and has that recorded.
+// refuseRevoked answers 403 to a caller whose certificate is revoked, and reports the attempt for the history.
 func (h *handler) refuseRevoked(w http.ResponseWriter, r *http.Request, who pki.Identity) {
 	revocation, _ := h.Journal.State().RevocationOf(control.CredentialOf(who))
 	why := fmt.Sprintf("the certificate of %s %q was revoked on %s by %s", who.Role, who.Name,
@@ -124,13 +124,13 @@ func (h *handler) reportRefusal(r *http.Request, revocation journal.Revocation) 
 	return nil
 }
 
-// lastReports remembers when the callers of each revocation were reported last.
+// lastReports limits how often the use of each revoked certificate is logged and reported.
 type lastReports struct {
 	mu sync.Mutex
 	at map[uint64]time.Time
 }
 
-// isDue reports whether reportEvery has passed since it was last true for this revocation.
+// isDue reports whether reportEvery has passed since it last returned true for this revocation.
 func (l *lastReports) isDue(revocation uint64, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// narrowed lists the routes without a product in their path that a certificate which is bound to products may use. Each of their
-// handlers leaves the other products out, or has nothing about any. A route that is not listed is refused to such a certificate.
+// narrowed lists the routes without a product in their path that a product-bound certificate may use. Their handlers omit the other
+// products, or return no product data. Any other such route is refused to that certificate.
 var narrowed = []string{
 	"GET /v1/status", "GET /v1/health", "GET /v1/history", "GET /v1/events", "GET /v1/plans/{id}", "GET /v1/inventory", "GET /v1/brake",
 	publish.FeedPath, "GET /v1/config/versions", "GET /v1/config/versions/{version}",
@@ -23,7 +23,8 @@ var narrowed = []string{
 	"POST /v1/rewind", "POST /v1/hand-over", "POST /v1/leave", waitGuard, reportRestart, enrollServer, mysqlKeys, refreshHost,
 }
 
-// addServer names a product, but it makes the watchers log in at any address, with passwords that products may share.
+// addServer is the route that adds a server. A product-bound certificate may not use it, because it makes the watchers log in at any
+// address, with passwords that products may share.
 const addServer = "POST /v1/products/{product}/servers"
 
 // checkScope returns an error if the certificate is bound to products, and the request is about more than those.

@@ -131,5 +131,5 @@ func ReadsMoreMarks(header http.Header) bool { return header.Get(marksHeader) ==
 // ObeysRevocations reports whether the watcher that sent header refuses the certificates that the journal has revoked.
 func ObeysRevocations(header http.Header) bool { return header.Get(revocationsHeader) == "1" }
 
-// StorageOf returns what the watcher that sent header says of its disk. One of an earlier release says nothing.
+// StorageOf returns the disk state in another watcher's response header. It is empty for an earlier release.
 func StorageOf(header http.Header) api.Storage { return api.ParseStorage(header.Get(storageHeader)) }

@@ -20,14 +20,15 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// cloner returns what copies the server's files for a physical base. The configuration must name base.dir.
+// cloner returns a cloner, which copies the server's data files for a physical backup. base.dir must be configured.
 func (s *Setup) cloner() scratch.Cloner {
 	return scratch.Cloner{Donor: s.server, CA: s.cfg.MySQL.CA, Dir: s.cfg.Base.Dir, Product: s.cfg.Product,
 		Mysqld: cmp.Or(s.cfg.Base.Mysqld, s.cfg.Drill.Mysqld), Workers: s.cfg.Workers, BytesPerSecond: s.cfg.BytesPerSecond,
 		Source: func(server mysql.Config) snapshot.Source { return source.New(server) }}
 }
 
-// tidyCloner returns the cloner after it has removed what a killed service left, or nil if no physical bases are configured.
+// tidyCloner removes the files that a killed service left behind, and returns the cloner. It returns nil if physical backups are not
+// configured.
 func (s *Setup) tidyCloner() snapshot.Cloner {
 	if s.cfg.Base.Dir == "" {
 		return nil
@@ -39,19 +40,20 @@ func (s *Setup) tidyCloner() snapshot.Cloner {
 	return cloner
 }
 
-// ThisMachine describes this machine to a choice between a physical base and a logical snapshot. mysqld is as in NewServer.
+// ThisMachine returns this machine's CPU count and MySQL version, by which a restore chooses between a physical and a logical backup.
+// mysqld is the server program, or "" for the default.
 func ThisMachine(mysqld string) restore.Machine {
 	return restore.Machine{Processors: runtime.GOMAXPROCS(0),
 		Version: func(ctx context.Context) (string, error) { return scratch.Version(ctx, mysqld) }}
 }
 
-// UnusableBaseError means that no server came of a physical base. The directory is empty again.
+// UnusableBaseError means that a physical backup could not be restored to a working server. The directory is empty again.
 type UnusableBaseError struct{ error }
 
 // Unwrap returns the cause.
 func (e *UnusableBaseError) Unwrap() error { return e.error }
 
-// restoreBase makes the server from a physical base, replays the binary log and stops the server.
+// restoreBase creates the server from a physical backup, replays the binary log and stops the server.
 func (n NewServer) restoreBase(ctx context.Context, choice restore.Choice, o restore.Options) (result restore.Result, err error) {
 	server, schema, err := n.startOnBase(ctx, choice, o, &result.Report)
 	if err != nil {
@@ -71,7 +73,7 @@ func (n NewServer) restoreBase(ctx context.Context, choice restore.Choice, o res
 	return result, stopRestored(ctx, server, o, err)
 }
 
-// outdated reports whether the error of a replay shows that a physical base lacks what a newer snapshot holds.
+// outdated reports whether a replay error shows that the physical backup lacks data that a newer snapshot holds.
 func outdated(choice restore.Choice, err error) bool {
 	if stopped, is := errors.AsType[*changes.StoppedError](err); is && !stopped.Passing() {
 		gtid, err := topology.ParseGTIDSet(stopped.GTID)
@@ -81,7 +83,7 @@ func outdated(choice restore.Choice, err error) bool {
 	return differs
 }
 
-// startOnBase unpacks a physical base and starts a server on it, or starts the one of an unfinished restore.
+// startOnBase unpacks a physical backup and starts a server on it, or restarts the server of an unfinished restore.
 func (n NewServer) startOnBase(ctx context.Context, choice restore.Choice, o restore.Options,
 	report *restore.Report) (server *scratch.Server, schema snapshot.Schema, err error) {
 	m, began, unpacked := choice.Manifest, time.Now(), false
@@ -133,7 +135,7 @@ func (n NewServer) startOnBase(ctx context.Context, choice restore.Choice, o res
 	return server, schema, nil
 }
 
-// checkRoom returns an error if the disk of dataDir cannot take so many bytes.
+// checkRoom returns an error if the disk of dataDir has fewer free bytes than that.
 func checkRoom(dataDir string, bytes int64) error {
 	free, err := capacity.Disk(dataDir)
 	if err == nil && free < bytes {

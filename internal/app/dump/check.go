@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Findings are the outcome of Check, a message each.
+// Findings holds the messages that Setup.Check produces, by severity.
 type Findings struct {
 	// Problems must be mended. Warnings do not stop the backups into the configured stores. Notes say what the service will do.
 	Problems, Warnings, Notes []string
@@ -29,7 +29,7 @@ func (s *Setup) Check(ctx context.Context) Findings {
 	return f
 }
 
-// checkPolicy decides the policy without storing it, and tests its stores and keys.
+// checkPolicy computes the backup policy without storing it, and tests the policy's stores and encryption keys.
 func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
 	s.policy = s.policies.decide(ctx, nil)
 	f.Problems, f.Warnings = s.policy.Weaker, s.policy.Warnings
@@ -74,7 +74,7 @@ func (s *Setup) testStore(ctx context.Context, store snapshot.NamedStore) error 
 	return nil
 }
 
-// checkServers returns the problems with the dump slave, and with the servers for physical bases and drills.
+// checkServers returns the problems with the dump slave, and with the temporary servers for physical backups and drills.
 func (s *Setup) checkServers(ctx context.Context) (problems []string) {
 	missing, err := source.MissingGrants(ctx, s.server)
 	if err != nil {

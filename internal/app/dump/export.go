@@ -12,14 +12,14 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// Export describes files that MySQL's own programs load. Its Write method makes them from a backup.
+// Export writes a backup to a directory as SQL and binary log files, which mysql and mysqlbinlog can load.
 type Export struct {
 	Dir string
 	// Progress hears how many bytes are written. It is called often.
 	Progress func(bytes int64)
 }
 
-// Exported describes the files of an export.
+// Exported lists the files that an export wrote, and the commands that load them.
 type Exported struct {
 	Files  []string `json:"files"`
 	Bytes  int64    `json:"bytes"`
@@ -40,7 +40,7 @@ const (
 	readmeFile   = "README.txt"
 )
 
-// client keeps the bytes of definitions, with their comments, and takes rows of any size.
+// client is the command line that loads an export. It keeps definitions byte for byte, and accepts rows of any size.
 const client = "mysql --binary-mode --comments --max-allowed-packet=1G"
 
 // logFilter removes the comments of mysqlbinlog from each CREATE TABLE … SELECT, which the log has as CREATE TABLE … START
@@ -56,7 +56,7 @@ Give each mysql the server and an account with all privileges, for example -h HO
 
 `
 
-// Write writes the chosen snapshot and the binary log after it. After an error, no file has its name.
+// Write exports the chosen snapshot and the binary log after it. After an error, no file has its final name.
 func (e Export) Write(ctx context.Context, choice restore.Choice, contents restore.Contents) (done Exported, err error) {
 	dir, err := openExportDir(e.Dir, e.Progress)
 	if err != nil {

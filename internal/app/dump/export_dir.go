@@ -13,10 +13,10 @@ import (
 // ErrNotEmpty means that the directory of an export holds something already.
 var ErrNotEmpty = errors.New("it is not empty, and an export overwrites nothing")
 
-// unfinishedPrefix is before the name of each file until all are written, so that no load command finds it.
+// unfinishedPrefix is the prefix of each file name until all files are written, so that no load command finds a partial export.
 const unfinishedPrefix = "unfinished-"
 
-// exportDir is a directory whose files are private, and get their names only when all of them are on the disk.
+// exportDir is the output directory of an export. Its files have mode 0600, and get their final names only when all are synced.
 type exportDir struct {
 	path    string
 	made    bool // by this export
@@ -26,7 +26,7 @@ type exportDir struct {
 	wrote   func(bytes int64)
 }
 
-// openExportDir makes a directory, or takes an empty one. That may be the root of a file system, with its lost+found.
+// openExportDir creates the directory, or accepts an existing one that is empty except for lost+found.
 func openExportDir(path string, wrote func(bytes int64)) (*exportDir, error) {
 	entries, err := os.ReadDir(path)
 	switch {
@@ -44,7 +44,7 @@ func (d *exportDir) unfinished(name string) string {
 	return filepath.Join(d.path, unfinishedPrefix+name)
 }
 
-// next completes the present file and begins another. Of two exports into one directory, only one gets its first file.
+// next syncs and closes the current file, and creates the next. Of two exports into one directory, only one gets its first file.
 func (d *exportDir) next(name string) (io.Writer, error) {
 	if err := d.sync(); err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (d *exportDir) next(name string) (io.Writer, error) {
 	return d, nil
 }
 
-// Write implements io.Writer for the present file.
+// Write appends p to the current file, and reports the progress.
 func (d *exportDir) Write(p []byte) (int, error) {
 	n, err := d.current.Write(p)
 	d.bytes += int64(n)
@@ -73,7 +73,7 @@ func (d *exportDir) sync() error {
 	return errors.Join(file.Sync(), file.Close())
 }
 
-// finish gives the files their names. The first comes last: nothing loads without it.
+// finish renames the files to their final names. The first file is renamed last, because nothing loads without it.
 func (d *exportDir) finish() error {
 	if err := d.sync(); err != nil {
 		return err
@@ -95,7 +95,7 @@ func (d *exportDir) finish() error {
 	return nil
 }
 
-// discard removes the unfinished files of a failed export. What it cannot remove says by its name what it is.
+// discard removes the unfinished files of a failed export. A file that it cannot remove keeps its "unfinished-" prefix.
 func (d *exportDir) discard() {
 	if d.current != nil {
 		d.current.Close()

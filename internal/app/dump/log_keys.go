@@ -10,7 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
 
-// LogKeys marks the cascades in the transactions of a stored binary log, by the foreign keys of the snapshot before each.
+// LogKeys marks the transactions of a stored binary log that may have cascaded through foreign keys. It takes the foreign keys from
+// the snapshot before each transaction.
 type LogKeys struct {
 	// Err is why the keys were not known for some transaction.
 	Err error
@@ -22,7 +23,7 @@ type LogKeys struct {
 	redefined, read time.Time
 }
 
-// OpenLogKeys lists the snapshots of a timeline; 0 is the current one.
+// OpenLogKeys returns a marker that uses the snapshots of a timeline; 0 is the current one. A failure is in the marker's Err.
 func OpenLogKeys(ctx context.Context, repository *snapshot.Repository, timeline uint64) *LogKeys {
 	line, err := repository.Lineage(ctx, timeline)
 	if err != nil {
@@ -37,7 +38,7 @@ func OpenLogKeys(ctx context.Context, repository *snapshot.Repository, timeline 
 	return k
 }
 
-// Mark takes the next transaction of the log.
+// Mark marks the foreign key cascades in t. Call it for each transaction in log order.
 func (k *LogKeys) Mark(ctx context.Context, t search.Transaction) {
 	passed := 0
 	for passed < len(k.ahead) && !k.ahead[passed].Point.After(t.Committed) {

@@ -19,15 +19,15 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 )
 
-// passwordFile is the path of the passwords that the leader has sent, one a line and the newest first. With it the service and the
-// commands on its host log in while no watcher answers.
+// passwordFile is the path of the file with the MySQL passwords that the leader has sent, one a line, newest first. It lets the dump
+// service and the commands on its host log in while no watcher answers.
 type passwordFile string
 
 func passwordFileOf(product string) passwordFile {
 	return passwordFile(filepath.Join(cmp.Or(os.Getenv("STATE_DIRECTORY"), "/var/lib/failoverd-dump"), "passwords-"+product))
 }
 
-// read returns none if the file cannot be read. The configured password is then the only one, and a login says whether it works.
+// read returns the stored passwords, or none if the file cannot be read. Logins then try only the configured password.
 func (f passwordFile) read() []string {
 	text, _ := os.ReadFile(string(f))
 	return strings.Fields(string(text))
@@ -57,7 +57,7 @@ func dumpAccount(cfg config.Dump) (mysql.Account, error) {
 	}), nil
 }
 
-// passwordKeeper stores the passwords that come with the leader's orders.
+// passwordKeeper saves the MySQL passwords that the leader sends to the dump service.
 type passwordKeeper struct {
 	file passwordFile
 	user string
@@ -66,7 +66,7 @@ type passwordKeeper struct {
 	kept, failed atomic.Uint64
 }
 
-// keep stores a password. That of another account than the configured one is not needed.
+// keep writes a password to the password file. It skips the password of any account but the configured one.
 func (k *passwordKeeper) keep(p wire.Password) {
 	if p.User == k.user {
 		if err := k.file.add(p.Password); err != nil {

@@ -25,8 +25,8 @@ const (
 	policyWriteTimeout = 10 * time.Second
 )
 
-// policyStores reads and writes the backups' policy in the stores of a configuration, and in those that the policy adds.
-// One goroutine at a time uses it.
+// policyStores reads and writes the backup policy in the configured stores, and in the stores that the policy adds. It is not safe for
+// concurrent use.
 type policyStores struct {
 	cfg        config.Dump
 	configured snapshot.ConfiguredPolicy
@@ -58,8 +58,8 @@ func newPolicyStores(ctx context.Context, cfg config.Dump) (*policyStores, error
 	return p, nil
 }
 
-// PolicyOf returns the policy of a repository's backups. With a configuration it is what a dump service would follow; cfg may be nil.
-// It writes nothing.
+// PolicyOf returns the backup policy of a repository, and writes nothing. If cfg is not nil, the result is the policy that a dump service
+// with that configuration would follow.
 func PolicyOf(ctx context.Context, repository *snapshot.Repository, cfg *config.Dump) (policy snapshot.Continuation, err error) {
 	if cfg != nil {
 		p, err := newPolicyStores(ctx, *cfg)
@@ -87,7 +87,7 @@ func PolicyOf(ctx context.Context, repository *snapshot.Repository, cfg *config.
 	return policy, ctx.Err()
 }
 
-// decide reads the stores, and returns the policy that is in force.
+// decide reads the stores, and combines their backup policy with the configured one.
 func (p *policyStores) decide(ctx context.Context, weaken []snapshot.PolicyPart) snapshot.Continuation {
 	configured := p.configured
 	configured.Weaken = weaken
@@ -104,7 +104,8 @@ func (p *policyStores) decide(ctx context.Context, weaken []snapshot.PolicyPart)
 	return next
 }
 
-// find asks the stores side by side. Before the first backup, one that hangs is given up soon if the policy is known without it.
+// find reads the policy from all stores in parallel, and returns the results by URL. Before the first backup, it stops waiting
+// early for a hanging store if the policy is known without it.
 func (p *policyStores) find(ctx context.Context, stores []snapshot.PolicyStore) map[string]snapshot.FoundPolicy {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -144,7 +145,7 @@ func (p *policyStores) find(ctx context.Context, stores []snapshot.PolicyStore) 
 	return found
 }
 
-// findOutlived looks for a trace of the retention in stores that do not record it.
+// findOutlived inspects existing backups for signs of the earlier retention, in stores that do not record it.
 func (p *policyStores) findOutlived(ctx context.Context) {
 	if p.configured.Retention != (snapshot.PartialRetention{}) {
 		return
@@ -163,7 +164,7 @@ func (p *policyStores) findOutlived(ctx context.Context) {
 	}
 }
 
-// write brings the policy to each store that answered and has another copy. It returns how many stores have it now.
+// write writes the policy to each reachable store whose copy differs. It returns how many stores have it now.
 func (p *policyStores) write(ctx context.Context, policy snapshot.Policy) (have int, failed error) {
 	if _, err := newCodec(policy.Recipients, p.cfg.Encryption.Identity); err != nil {
 		return 0, err // a mistyped recipient must not replace the stored ones
@@ -196,7 +197,7 @@ func (p *policyStores) write(ctx context.Context, policy snapshot.Policy) (have 
 	return have, failed
 }
 
-// store opens a store for the objects of the policy, which are never locked.
+// store opens a store for the policy objects, without object lock, and caches it.
 func (p *policyStores) store(ctx context.Context, s snapshot.PolicyStore) (object.Store, error) {
 	if p.open[s.URL] == nil {
 		s.Lock = snapshot.ObjectLock{}
@@ -209,7 +210,7 @@ func (p *policyStores) store(ctx context.Context, s snapshot.PolicyStore) (objec
 	return p.open[s.URL], nil
 }
 
-// withCredentials returns how a store of the policy is opened. One that the configuration leaves out gets the credentials of a
+// withCredentials returns the configuration for opening a store that the policy names. An unconfigured store gets the credentials of a
 // configured store at the same S3 endpoint, or else the SDK's own.
 func (p *policyStores) withCredentials(s snapshot.PolicyStore) config.DumpStore {
 	store := config.DumpStore{Name: s.Name, URL: s.URL, ObjectLock: config.ObjectLock(s.Lock)}
@@ -223,7 +224,7 @@ func (p *policyStores) withCredentials(s snapshot.PolicyStore) config.DumpStore 
 	return store
 }
 
-// serviceOf names the service that a store's URL leads to.
+// serviceOf returns the scheme and the S3 endpoint of a store's URL.
 func serviceOf(address string) string {
 	u, err := url.Parse(address)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// productPolicy is the product's policy of the inventory on its way from the leading watcher into the stores.
+// productPolicy holds the product's failover policy as received from the leader, and tracks its writing to the backup stores.
 type productPolicy struct {
 	// told is what the leader said last, nil before.
 	told atomic.Pointer[topology.Policy]

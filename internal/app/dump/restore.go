@@ -95,7 +95,7 @@ func (s restoreServer) Open(replayFollows bool) (restore.ResumableTarget, error)
 	return load.New(s.cfg, s.options)
 }
 
-// Read implements restore.Readable.
+// Read opens a consistent view of the restored data, for comparing it with the backup.
 func (s restoreServer) Read(ctx context.Context, workers int) (snapshot.Point, error) {
 	return source.New(s.cfg).Open(ctx, workers)
 }

@@ -24,7 +24,7 @@ type PartRestore struct {
 	Warn    func(snapshot.Note) // is told what will not come back, before any change, and what the restore waits for; may be nil
 }
 
-// Into restores the part into the running server at cfg.
+// Into restores the selected tables and databases into the running server at cfg.
 func (p PartRestore) Into(ctx context.Context, cfg mysql.Config, choice restore.Choice, o restore.Options) (restore.Result, error) {
 	// The server's lock keeps a second restore with this directory away.
 	dir := filepath.Join(cmp.Or(p.TempDir, os.TempDir()), "failoverd-restore-"+snapshot.Fingerprint(cfg.Addr))
@@ -51,10 +51,10 @@ func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, dir string, 
 	return choice.RestorePart(ctx, p.Part, target, workshop{dir: dir, mysqld: p.Mysqld, workers: o.Workers}, o)
 }
 
-// partMark stands for the snapshot in the directory of a new server that gets a part.
+// partMark replaces the snapshot ID in the directory of a new server that receives only selected tables.
 const partMark = "of single tables"
 
-// New creates a server in dir with the snapshot's accounts and the part, and stops it. A failure removes the server, and so does
+// New creates a server in dir with the snapshot's accounts and the selected tables, and stops it. A failure removes the server, and so does
 // the next attempt after a kill.
 func (p PartRestore) New(ctx context.Context, dir string, choice restore.Choice, o restore.Options) (result restore.Result, err error) {
 	schema, err := choice.Schema(ctx)
@@ -94,7 +94,7 @@ func (p PartRestore) New(ctx context.Context, dir string, choice restore.Choice,
 	return result, err
 }
 
-// fill puts the accounts and the part into a new server.
+// fill restores the accounts and the selected tables into a new server.
 func (p PartRestore) fill(ctx context.Context, server *scratch.Server, dir string, choice restore.Choice, o restore.Options) (
 	result restore.Result, err error) {
 	accounts, err := load.New(server.Config(), load.Options{Settle: true})
@@ -120,18 +120,18 @@ func (p PartRestore) fill(ctx context.Context, server *scratch.Server, dir strin
 	return result, err
 }
 
-// workshop implements restore.Workshop with a mysqld in a directory that it creates and removes.
+// workshop implements restore.Workshop: it starts the temporary mysqld in which a restore of single tables replays the log.
 type workshop struct {
 	dir, mysqld string
 	workers     int
 }
 
-// Defines implements restore.Workshop.
+// Defines reports whether the binary log in h may change a definition (DDL) within scope.
 func (workshop) Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error) {
 	return changes.Defines(ctx, h, scope)
 }
 
-// Start implements restore.Workshop.
+// Start creates the directory, and starts an empty temporary MySQL server in it.
 func (w workshop) Start(ctx context.Context, settings map[string]string) (restore.TemporaryServer, error) {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(w.dir), 0o700), os.Mkdir(w.dir, 0o700)); err != nil {
 		return nil, err
@@ -143,11 +143,11 @@ func (w workshop) Start(ctx context.Context, settings map[string]string) (restor
 	return temporaryServer{RestoreServer(server.Config(), load.Options{Workers: w.workers, Settle: true}), server}, nil
 }
 
-// temporaryServer implements restore.TemporaryServer.
+// temporaryServer is a mysqld that exists only for one binary log replay. It implements restore.TemporaryServer.
 type temporaryServer struct {
 	restore.Server
 	process *scratch.Server
 }
 
-// Close implements restore.TemporaryServer.
+// Close stops the server and removes its directory.
 func (s temporaryServer) Close() error { return s.process.Remove() }

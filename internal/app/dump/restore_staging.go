@@ -25,7 +25,7 @@ func RestoreInto(ctx context.Context, cfg mysql.Config, options load.Options, ch
 	return result, err
 }
 
-// Play replays the binary log. Without accounts it first creates the definers: a view on a view needs the other's.
+// Play replays the binary log. If accounts are omitted, it first creates the views' definers: a view on a view needs them.
 func (s restoreServer) Play(ctx context.Context, r binlog.Replay) ([]snapshot.Note, error) {
 	if r.History.Omit.Accounts {
 		coming, err := changes.ViewDefiners(ctx, r.History)
@@ -39,8 +39,8 @@ func (s restoreServer) Play(ctx context.Context, r binlog.Replay) ([]snapshot.No
 	return s.Player.Play(ctx, r)
 }
 
-// makeUsable gives a server that was restored without accounts the definers that its objects need. A new server, which has a
-// directory, also gets an administrator. The option file for that one's client goes into the directory.
+// makeUsable creates the definer accounts that a server needs after a restore without accounts. If dir is set (a new server), it
+// also creates root, and writes root's client option file to dir.
 func makeUsable(ctx context.Context, cfg mysql.Config, dir string, report *restore.Report) error {
 	if dir != "" {
 		password, file := rand.Text()+"a1!", filepath.Join(dir, "root.cnf") // the end is for a password policy

@@ -19,8 +19,8 @@ const (
 	completeLookEvery   = time.Hour
 )
 
-// Run runs the dump service until ctx ends. run gets the service, and returns when its context ends. It is called again with a new
-// service when the policy changes, for instance because a store that was away has another one.
+// Run calls run with a dump service, until ctx ends. When the backup policy changes, for instance because a store comes back with another
+// one, it cancels run's context and calls run again with a new service.
 func (s *Setup) Run(ctx context.Context, run func(context.Context, *backup.Service)) error {
 	for s.continuePolicy(ctx); ctx.Err() == nil; {
 		service, err := s.newService(ctx)
@@ -41,7 +41,7 @@ func (s *Setup) Run(ctx context.Context, run func(context.Context, *backup.Servi
 	return nil
 }
 
-// Once gives run a dump service for a single backup. It fails if the policy allows none.
+// Once calls run with a dump service for a single backup. It fails if the backup policy allows none.
 func (s *Setup) Once(ctx context.Context, run func(*backup.Service) error) error {
 	s.continuePolicy(ctx)
 	if err := errors.Join(ctx.Err(), s.policy.Halt); err != nil {
@@ -56,7 +56,8 @@ func (s *Setup) Once(ctx context.Context, run func(*backup.Service) error) error
 	return err
 }
 
-// Weaken stores the policy with these parts as the configuration has them, and returns it. It fails if no store takes it.
+// Weaken replaces the given parts of the stored backup policy by the configured, weaker values, and returns the new policy. It fails if no
+// store accepts it.
 func (s *Setup) Weaken(ctx context.Context, parts []snapshot.PolicyPart) (snapshot.Policy, error) {
 	next := s.policies.decide(ctx, parts)
 	if err := errors.Join(ctx.Err(), next.Halt); err != nil {
@@ -72,7 +73,7 @@ func (s *Setup) Weaken(ctx context.Context, parts []snapshot.PolicyPart) (snapsh
 	return next.Policy, nil
 }
 
-// continuePolicy decides the policy, stores it, and logs what is new about it.
+// continuePolicy recomputes the backup policy, writes it to the stores, and logs what has changed.
 func (s *Setup) continuePolicy(ctx context.Context) {
 	next := s.policies.decide(ctx, nil)
 	if ctx.Err() != nil {
@@ -92,7 +93,7 @@ func (s *Setup) continuePolicy(ctx context.Context) {
 	s.policyIncomplete = err != nil
 }
 
-// logPolicy logs how the policy differs from the one before.
+// logPolicy logs the warnings and stores that next adds to the current backup policy.
 func (s *Setup) logPolicy(next snapshot.Continuation) {
 	for _, text := range next.Weaker {
 		if !slices.Contains(s.policy.Weaker, text) {
@@ -114,7 +115,7 @@ func (s *Setup) logPolicy(next snapshot.Continuation) {
 	}
 }
 
-// awaitOtherPolicy keeps the stores' copies up to date. It returns when another policy is in force, or ctx ends.
+// awaitOtherPolicy keeps the policies in the stores up to date. It returns when the backup policy changes, or ctx ends.
 func (s *Setup) awaitOtherPolicy(ctx context.Context) {
 	was, looked := s.policy, time.Now()
 	for retry.Sleep(ctx, time.Second) {
@@ -136,7 +137,7 @@ func (s *Setup) awaitOtherPolicy(ctx context.Context) {
 	}
 }
 
-// halted is the work of a service that must write no backups. The watchers get the reason as that of a failed snapshot.
+// halted replaces the operations of a service that must write no backups. They fail with why, which the watchers receive.
 type halted struct {
 	backup.Operations
 	why error

@@ -36,7 +36,7 @@ type Setup struct {
 	product          productPolicy
 }
 
-// Server returns how to log in to the server that is backed up.
+// Server returns the connection settings of the MySQL server that is backed up.
 func (s *Setup) Server() mysql.Config { return s.server }
 
 // Prepare builds a Setup. It reads certificates and secrets and opens the stores, so that errors show before anything starts.
@@ -70,8 +70,8 @@ func (s *Setup) mysqlConfig(addr string, account mysql.Account) (server mysql.Co
 	return server, err
 }
 
-// openPolicyStores opens the stores of the policy with their object lock. It goes on without one that only the policy names, and
-// returns its error among left.
+// openPolicyStores opens the backup policy's stores with their object lock. If a store that is not in the configuration fails to open, it
+// is skipped and its error is returned in left.
 func (s *Setup) openPolicyStores(ctx context.Context) (left []error, err error) {
 	s.stores = nil
 	for i, store := range s.policy.Policy.Stores {

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
-// database is the host's MySQL server, and what it is to become.
+// database holds the current facts and the wanted settings of the MySQL server that is being enrolled.
 type database struct {
 	*host
 	grant api.Grant
@@ -53,14 +53,14 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	return nil
 }
 
-// unused reports whether a restart of the server disturbs nobody.
+// unused reports whether the server is new, empty and does not replicate, so that a restart disturbs nobody.
 func (d *database) unused() bool {
 	return !d.grant.Known && !d.facts.InChain() && d.facts.Contents(users(d.grant)) == ""
 }
 
-// planOrigin adds the step that marks a first server's data as older than its GTIDs. It comes before the first GTID is written, for
-// a repeated enrollment could not tell afterwards. A server with GTIDs of its own may have a replica that is only disconnected, and
-// gets none.
+// planOrigin adds the step that records that a first server has data from before its GTIDs, so that replicas must be cloned. It runs
+// before the first GTID is written, because a repeated enrollment could not tell afterwards. A server with GTIDs of its own gets no mark:
+// it may have a replica that is only disconnected.
 func (d *database) planOrigin(p *Plan) {
 	withoutGTIDs := !d.facts.HasGTIDs() || d.facts.Variables["gtid_executed"] == ""
 	if d.start == firstServer && d.backup == nil && !d.facts.HasOrigin() && !d.facts.InChain() && (d.unused() || withoutGTIDs) {
@@ -70,7 +70,7 @@ func (d *database) planOrigin(p *Plan) {
 	}
 }
 
-// planData adds the step that creates the accounts.
+// planData adds the step that creates failoverd's MySQL accounts.
 func (d *database) planData(p *Plan) {
 	accounts := conn.Accounts{Probe: accountOf(d.grant.Probe), Control: accountOf(d.grant.Control),
 		Replication: accountOf(d.grant.Replication)}
@@ -109,7 +109,7 @@ func (d *database) foundsWithWriteProbe() bool {
 	return d.start == firstServer && (d.policy == nil || d.policy.WriteProbe > 0)
 }
 
-// checkLogins finds accounts that were there before, with other passwords. What else keeps the watchers out, they say themselves.
+// checkLogins fails if one of failoverd's accounts already existed with another password. The watchers report other login errors.
 func (d *database) checkLogins(ctx context.Context) error {
 	for _, account := range []api.Account{d.grant.Probe, d.grant.Control, d.grant.Replication, d.grant.Dump} {
 		login := conn.Login{Addr: net.JoinHostPort(d.Address, d.facts.Variables["port"]), Account: accountOf(account)}

@@ -57,7 +57,7 @@ func (d *database) inspect(ctx context.Context) (err error) {
 	}
 }
 
-// checkSameServer makes sure that the client has reached the server of the unit. Root's option file may lead it to another one.
+// checkSameServer verifies that the mysql client has reached the systemd unit's mysqld. Root's option file may point to another one.
 func (d *database) checkSameServer(ctx context.Context) error {
 	uuid, _ := os.ReadFile(filepath.Join(d.facts.Variables["datadir"], "auto.cnf")) // what cannot be read is not the same
 	pid, _ := os.ReadFile(d.facts.Variables["pid_file"])

@@ -18,7 +18,7 @@ const (
 	refusalTimeout = 20 * time.Second
 )
 
-// checkRootLogin sees that root can still log in. A clone has brought the master's accounts, and KeepLogins may have failed.
+// checkRootLogin verifies that root can still log in. A clone copies the master's accounts, and KeepLogins may have failed.
 func (d *database) checkRootLogin(ctx context.Context) error {
 	if _, err := d.mysql.Facts(ctx); err != nil {
 		return refusef("the server is in rotation, but root can no longer log in, so every stop would be a kill: %v", err).
@@ -27,7 +27,7 @@ func (d *database) checkRootLogin(ctx context.Context) error {
 	return nil
 }
 
-// join asks the leader to take the server in, until it is in its product.
+// join asks the leader to add the server to its product, and polls until the server is admitted.
 func (d *database) join(ctx context.Context) error {
 	c, err := client(pki.RoleGuard)
 	if err != nil {

@@ -22,7 +22,7 @@ const (
 	formerSuffix = ".before-failoverd"
 )
 
-// planKeys adds the step that replaces the keys that mysqld has made for itself. It comes before a restart, which loads the RSA pair.
+// planKeys adds the step that replaces mysqld's auto-generated TLS and RSA keys. It precedes a restart, which loads the RSA pair.
 func (d *database) planKeys(p *Plan) {
 	maker, is := pki.MakerOf(d.inDataDir(mysqlCert)), d.facts.Variables
 	again := slices.Contains(d.finished, journal.DatabaseHost) || slices.Contains(d.finished, journal.DumpHost)
@@ -75,7 +75,7 @@ func (d *database) installKeys(ctx context.Context) error {
 	return d.mysql.ReloadTLS(ctx)
 }
 
-// askForKeys makes the key of the certificate, and returns it in PEM with the leader's answer.
+// askForKeys generates a private key for MySQL. It returns the key in PEM, with the certificate and RSA pair from the leader.
 func askForKeys(ctx context.Context) (keyPEM []byte, keys api.MySQLKeys, err error) {
 	c, err := client(pki.RoleGuard)
 	if err != nil {
@@ -88,7 +88,7 @@ func askForKeys(ctx context.Context) (keyPEM []byte, keys api.MySQLKeys, err err
 	return keyPEM, keys, err
 }
 
-// replaceInDataDir writes a file for the owner of the data directory. The first file of that name is kept.
+// replaceInDataDir writes a file into MySQL's data directory, with that directory's owner. It keeps a copy of the original file.
 func (d *database) replaceInDataDir(f file) error {
 	path := d.inDataDir(f.path)
 	if err := os.Link(path, path+formerSuffix); err != nil && !errors.Is(err, fs.ErrExist) && !errors.Is(err, fs.ErrNotExist) {

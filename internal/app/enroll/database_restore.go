@@ -46,7 +46,7 @@ func localServer() local.Server {
 	return local.Server{}
 }
 
-// decideStart finds out how the server comes into its product.
+// decideStart sets how the server joins its product, or fails if joining would overwrite data.
 func (d *database) decideStart() (err error) {
 	switch begun := exists(restoreBegunMark); {
 	case begun && d.backup == nil && !exists(adoptedMark):
@@ -61,7 +61,7 @@ func (d *database) decideStart() (err error) {
 	return err
 }
 
-// whyNotRestoreInto refuses a server whose data a restore would overwrite.
+// whyNotRestoreInto returns an error unless the server is supported, empty and does not replicate.
 func whyNotRestoreInto(f local.Facts, users []string, name string) error {
 	isRestorer := func(account string) bool { return strings.HasPrefix(account, local.Restorer+"@") }
 	f.Accounts = slices.DeleteFunc(slices.Clone(f.Accounts), isRestorer)
@@ -77,7 +77,7 @@ func whyNotRestoreInto(f local.Facts, users []string, name string) error {
 	return nil
 }
 
-// restorePolicy reads the product's policy from the backup, and notes in the plan what comes back.
+// restorePolicy reads the product's failover policy from the backup, and notes in the plan whether it is restored.
 func (h *host) restorePolicy(ctx context.Context, p *Plan) {
 	policy, err := h.backup.Policy(ctx)
 	if err == nil {
@@ -136,7 +136,7 @@ func (d *database) restore(ctx context.Context) error {
 	return file{restoredMark, "", private}.write()
 }
 
-// admitRestorer creates the restore's account, for root may log in over the socket alone.
+// admitRestorer creates the MySQL account for the restore, because root may be limited to the Unix socket.
 func (d *database) admitRestorer(ctx context.Context) error {
 	logins, err := d.mysql.HostLogins(ctx)
 	if err != nil {
@@ -155,7 +155,7 @@ func (d *database) admitRestorer(ctx context.Context) error {
 		{restorerPassword, password, private}, {restorerOptions, options, private}})
 }
 
-// adopt makes the restored server this host's and this installation's.
+// adopt gives root this host's login back, drops the lost installation's accounts, and makes the server writable.
 func (d *database) adopt(ctx context.Context) error {
 	if exists(restorerOptions) {
 		logins, err := os.ReadFile(loginsFile)

@@ -20,7 +20,7 @@ const (
 	rpmOptionDir  = "/etc/my.cnf.d"
 )
 
-// dropIns returns the drop-ins of mysqld's unit.
+// dropIns returns the systemd drop-in files for mysqld's unit.
 func (d *database) dropIns() []file {
 	return []file{d.unit.dropIn("failoverd", deploy.StopDropIn), d.unit.dropIn("failoverd-rewind", deploy.RewindDropIn),
 		d.unit.dropIn("failoverd-logins", deploy.LoginsDropIn)}
@@ -53,7 +53,7 @@ func (d *database) planUnits(p *Plan) {
 	}
 }
 
-// writeOptions writes the option file, and sees that mysqld will start with these settings.
+// writeOptions writes the option file, and verifies that mysqld will start with these settings.
 func (d *database) writeOptions(ctx context.Context, settings local.Settings) error {
 	const advice = "# deploy/my.cnf explains each setting. Put your own into another file.\n"
 	if err := (file{d.optionFile, header + advice + settings.Group(), public}).write(); err != nil {
@@ -62,7 +62,7 @@ func (d *database) writeOptions(ctx context.Context, settings local.Settings) er
 	return d.checkOptions(ctx, settings)
 }
 
-// checkOptions sees that mysqld will start with these settings.
+// checkOptions verifies with my_print_defaults that mysqld will start with these settings.
 func (d *database) checkOptions(ctx context.Context, settings local.Settings) error {
 	options, err := command(ctx, "my_print_defaults", "mysqld", "server")
 	if err != nil {
@@ -130,7 +130,7 @@ func pluginsOf(changes local.Changes) (settings local.Settings) {
 	return settings
 }
 
-// restart starts MySQL anew with the settings, and sees that they have taken effect.
+// restart restarts MySQL with the settings, and verifies that they have taken effect.
 func (d *database) restart(ctx context.Context, settings local.Settings) error {
 	if err := d.writeOptions(ctx, settings); err != nil {
 		return err

@@ -20,7 +20,7 @@ func (e Encryption) files() []file {
 	return []file{{etc("identity.txt"), e.Identity, forService}}
 }
 
-// yaml returns the lines of dump.yaml.
+// yaml returns the encryption line of dump.yaml, or "" if there are no keys.
 func (e Encryption) yaml() string {
 	var keys []string
 	if len(e.Recipients) > 0 {
@@ -39,5 +39,5 @@ func (e Encryption) yaml() string {
 	return fmt.Sprintf("encryption: {%s}\n", strings.Join(keys, ", "))
 }
 
-// lacksIdentity reports whether the host encrypts what it cannot decrypt.
+// lacksIdentity reports whether the host has public keys to encrypt backups, but no private key to decrypt them.
 func (e Encryption) lacksIdentity() bool { return len(e.Recipients) > 0 && e.Identity == "" }

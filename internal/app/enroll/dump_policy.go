@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// backups are those that a new dump server continues.
+// backups is the location, the access keys and the encryption of the existing backups that a new dump server continues.
 type backups struct {
 	// store is their URL, and keys open it. hasKeys is false where the host needs none; a preview may not know them.
 	store   string
@@ -22,8 +22,8 @@ type backups struct {
 	encryption Encryption
 }
 
-// planBackups finds the product's backups and their policy, and adds the steps that lead the next dump server to them. What cannot
-// be read here is left to the dump service, which continues the policy by itself and refuses plain backups after encrypted ones.
+// planBackups finds the product's backup store and policy, and adds the steps that record them for the next dump server. If they cannot be
+// read here, the dump service continues the policy by itself, and refuses plain backups after encrypted ones.
 func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backups {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -83,7 +83,7 @@ func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backup
 	return b
 }
 
-// planMove adds the step that brings the policy of earlier backups to a new store. policy may be nil.
+// planMove adds the step that copies the policy of earlier backups to a new store. It adds none if policy is nil.
 func (h *host) planMove(p *Plan, to backups, policy *snapshot.Policy) {
 	if policy == nil {
 		return
@@ -97,7 +97,8 @@ func (h *host) planMove(p *Plan, to backups, policy *snapshot.Policy) {
 	})
 }
 
-// planAddress adds the step that records in the watchers' store where the backups are. Backups are of use without it.
+// planAddress adds the step that records the backups' URL in the watchers' store. A failure is only reported: backups work without
+// it.
 func (h *host) planAddress(p *Plan, watchers backups, url string) {
 	p.add("record in the watchers' store where the backups are", func(ctx context.Context) error {
 		store, err := watchers.open(ctx)
@@ -116,7 +117,7 @@ func (b backups) open(ctx context.Context) (object.Store, error) {
 	return s3.Open(ctx, b.store, s3.Options{AccessKeyID: b.keys.Access, SecretAccessKey: b.keys.Secret})
 }
 
-// existing opens the store for reading. It returns nil where the keys are not known yet, and for a directory that opening would create.
+// existing opens the store for reading. It returns nil if the keys are not known yet, or if the store's directory does not exist.
 func (b backups) existing(ctx context.Context) object.Store {
 	if b.hasKeys && b.keys == (api.StoreKeys{}) || !isBucket(b.store) && !exists(directoryOf(b.store)) {
 		return nil
@@ -128,7 +129,7 @@ func (b backups) existing(ctx context.Context) object.Store {
 	return store
 }
 
-// policy returns the stored policy, or nil. unread says that the store may have one all the same.
+// policy returns the stored backup policy, or nil. unread is true if the store may have one that could not be read.
 func (b backups) policy(ctx context.Context, product string) (_ *snapshot.Policy, unread bool) {
 	store := b.existing(ctx)
 	if store == nil {

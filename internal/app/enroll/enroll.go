@@ -22,8 +22,8 @@ import (
 // machineRoles are the roles of the certificates that a host can have. Each is in /etc/failoverd as ROLE.crt and ROLE.key.
 var machineRoles = []string{pki.RoleWatcher, pki.RoleGuard, pki.RoleDump, pki.RoleFollower}
 
-// Enroll gives this host the roles of a token. It returns what the person should know afterwards, a sentence each.
-// After a *StepError the same call continues. After any other error nothing has changed on the host.
+// Enroll sets this host up for the roles of an enrollment token. It returns closing messages for the operator, a sentence each. After a
+// *StepError, repeating the call resumes. After any other error nothing has changed on the host.
 func Enroll(ctx context.Context, token api.Token, o Options, console Console) (outcome []string, err error) {
 	if len(o.Roles) == 0 {
 		o.Roles = token.Roles
@@ -57,7 +57,7 @@ func Enroll(ctx context.Context, token api.Token, o Options, console Console) (o
 	return h.outcome, nil
 }
 
-// enrollment is the use of one token by this host.
+// enrollment is the state of one run of "failoverd enroll": the host, its token and the connection to the watchers.
 type enrollment struct {
 	*host
 	token api.Token
@@ -66,10 +66,10 @@ type enrollment struct {
 	watchers *api.Client
 }
 
-// state returns the path of a file that belongs to this token.
+// state returns the path of the named file in this token's state directory.
 func (e *enrollment) state(name string) string { return filepath.Join(stateDir, e.token.ID(), name) }
 
-// connect gets the CA that the token pins. The token's secret goes only to a watcher with a certificate of that CA.
+// connect fetches the CA and checks it against the token's pin. The token's secret goes only to a watcher certified by that CA.
 func (e *enrollment) connect(ctx context.Context) error {
 	// Nothing secret is sent on this connection, and its answer is checked against the pin.
 	stranger, err := api.NewClient(e.token.Endpoints, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true})
@@ -100,7 +100,7 @@ func (e *enrollment) connect(ctx context.Context) error {
 	return err
 }
 
-// run uses the token up and sets the host up. approved is the plan that the person saw.
+// run redeems the token and sets the host up. approved is the plan that the operator confirmed.
 func (e *enrollment) run(ctx context.Context, approved Plan) error {
 	const use = "make this host's keys, and use the token"
 	plan, err := e.plan(ctx, false)
@@ -124,7 +124,7 @@ func (e *enrollment) run(ctx context.Context, approved Plan) error {
 	return errors.Join(e.finish(), file{e.state("done"), "", private}.write())
 }
 
-// plan asks the watchers, and returns the steps. A preview leaves the token unused and the host unchanged: its steps cannot run.
+// plan sends the enrollment request, and returns the set-up steps. A preview changes neither token nor host; its steps cannot run.
 func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	var p Plan
 	e.outcome = nil
@@ -179,7 +179,7 @@ func (h *host) planServices(ctx context.Context, p *Plan, grant api.Grant) error
 	return nil
 }
 
-// keyMode returns the mode of a certificate's key. The guard and the follower run as root.
+// keyMode returns the file mode of a role's private key. The guard and the follower run as root.
 func keyMode(role string) fs.FileMode {
 	if role == pki.RoleWatcher || role == pki.RoleDump {
 		return forService
@@ -187,8 +187,8 @@ func keyMode(role string) fs.FileMode {
 	return private
 }
 
-// key returns this enrollment's private key for a role, and its signing request. Without create both are empty if there is no key yet.
-// The key is on disk before the watchers hear of it, because only its owner may repeat the enrollment.
+// key returns the private key for a role, and its signing request. If there is no key yet and create is false, both are empty.
+// The key is saved before the watchers see the request, because only its owner may repeat the enrollment.
 func (e *enrollment) key(role string, create bool) (pem string, request []byte, err error) {
 	path := e.state(role + ".key")
 	content, err := os.ReadFile(path)

@@ -42,23 +42,23 @@ const (
 	private    fs.FileMode = 0o600
 )
 
-// file is a file as it should be.
+// file is the wanted path, content and mode of a file on the host.
 type file struct {
 	path    string
 	content string
 	mode    fs.FileMode
 }
 
-// header begins each configuration file that is written here.
+// header is the first line of each configuration file that this package writes.
 const header = "# Written by \"failoverd enroll\" or \"failoverd init\".\n"
 
-// current reports whether the file is there with its content.
+// current reports whether the file exists with the wanted content.
 func (f file) current() bool {
 	content, err := os.ReadFile(f.path)
 	return err == nil && bytes.Equal(content, []byte(f.content))
 }
 
-// write replaces the file at once, with its mode and group.
+// write replaces the file atomically, with its mode and group. It creates missing directories.
 func (f file) write() error {
 	dirMode := fs.FileMode(0o755)
 	if dir := filepath.Dir(f.path); dir == etc("secrets") || strings.HasPrefix(dir, stateDir) {
@@ -77,7 +77,7 @@ func (f file) write() error {
 	return f.replace(-1, group)
 }
 
-// replace puts the file in place at once, with this owner and group. -1 leaves either as it is made.
+// replace writes the file atomically with this owner and group. -1 keeps the default for either.
 func (f file) replace(uid, gid int) error {
 	pending, err := renameio.NewPendingFile(f.path, renameio.WithTempDir(filepath.Dir(f.path)), renameio.WithStaticPermissions(f.mode))
 	if err != nil {
@@ -130,7 +130,7 @@ func writeAll(files []file) error {
 	return nil
 }
 
-// write adds a step that writes those of the files that differ. It reports whether there are any.
+// write adds a step that writes the files whose content differs. It reports whether there are any.
 func (p *Plan) write(files ...file) bool {
 	var differ []file
 	var names []string

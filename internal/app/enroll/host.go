@@ -21,7 +21,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Options are what a person says about this host. All are optional.
+// Options are the operator's settings for this host in "failoverd init" and "failoverd enroll". All are optional.
 type Options struct {
 	// Name defaults to the short host name, and Address to the one by which the host reaches the watchers.
 	Name, Address, Zone string
@@ -42,7 +42,7 @@ type Options struct {
 	Version string
 }
 
-// host is this machine, with what it is to become.
+// host is the machine that is being set up, with its options and its state from earlier enrollments.
 type host struct {
 	Options
 	product string
@@ -67,14 +67,14 @@ func (h *host) is(role journal.HostRole) bool { return slices.Contains(h.Roles, 
 
 func (h *host) hasMySQL() bool { return h.is(journal.DatabaseHost) || h.is(journal.DumpHost) }
 
-// refusef returns the error of a command that has changed nothing.
+// refusef formats an api.Refused error, for a command that has changed nothing.
 func refusef(format string, args ...any) *api.Error { return api.Errorf(api.Refused, format, args...) }
 
 func usagef(format string, args ...any) error {
 	return &app.ConfigError{Err: fmt.Errorf(format, args...)}
 }
 
-// lockHost makes sure that root runs the only command that changes this host. unlock ends that.
+// lockHost takes the host-wide lock of init, enroll and leave. It fails if the caller is not root, or another command holds the lock.
 func lockHost() (unlock func(), err error) {
 	if os.Geteuid() != 0 {
 		return nil, refusef("only root can set up a host").WithHelp("run the command with sudo")
@@ -89,7 +89,7 @@ func lockHost() (unlock func(), err error) {
 	return func() { _ = dir.Close() }, nil
 }
 
-// lockFitHost is lockHost for a host that is to run the services.
+// lockFitHost takes the host-wide lock, and checks that systemd, failoverd's units and its user are installed.
 func lockFitHost(ctx context.Context) (unlock func(), err error) {
 	if unlock, err = lockHost(); err != nil {
 		return nil, err
@@ -180,7 +180,7 @@ func onlyAddress(all []net.Addr) (string, error) {
 	return v4[0], nil
 }
 
-// title says what the host becomes.
+// title returns the heading of the plan, such as "db1 (10.0.0.1) becomes a watcher".
 func (h *host) title() string {
 	names := map[journal.HostRole]string{journal.WatcherHost: "a watcher", journal.DatabaseHost: "a database server of " + h.product,
 		journal.DumpHost: "the dump server of " + h.product, journal.WebHost: strings.TrimSuffix("a web server of "+h.product, " of ")}
@@ -191,8 +191,8 @@ func (h *host) title() string {
 	return fmt.Sprintf("%s (%s) becomes %s", h.Name, h.Address, strings.Join(roles, " and "))
 }
 
-// configure adds a step that writes a service's configuration file and the files that it names. It reports whether any differs.
-// A configuration that a person wrote, or may have edited since an enrollment, is kept with all its files.
+// configure adds a step that writes a service's configuration file and the files that it names. It reports whether any differs. A
+// configuration that the operator wrote, or may have edited since an enrollment, is kept with all its files.
 func (h *host) configure(p *Plan, role journal.HostRole, configuration file, others ...file) (changed bool) {
 	present, err := os.ReadFile(configuration.path)
 	if err == nil && (slices.Contains(h.finished, role) || !strings.HasPrefix(string(present), header)) {
@@ -204,7 +204,7 @@ func (h *host) configure(p *Plan, role journal.HostRole, configuration file, oth
 	return p.write(append(others, configuration)...)
 }
 
-// finish records the host's roles.
+// finish adds the host's roles to the file that lists its enrolled roles.
 func (h *host) finish() error {
 	all := slices.DeleteFunc(slices.Clone(journal.HostRoles), func(role journal.HostRole) bool {
 		return !h.is(role) && !slices.Contains(h.finished, role)
@@ -212,7 +212,7 @@ func (h *host) finish() error {
 	return file{enrolledFile, journal.JoinRoles(all, "\n") + "\n", public}.write()
 }
 
-// client returns a client for the watchers, with the host's certificate of this name.
+// client returns a client for the watchers' API, which authenticates with the host's certificate of this name.
 func client(certificate string) (*api.Client, error) {
 	_, config, err := pki.LoadTLS(caFile, etc(certificate+".crt"), etc(certificate+".key"))
 	if err != nil {
@@ -225,7 +225,7 @@ func client(certificate string) (*api.Client, error) {
 	return c, err
 }
 
-// watchersList returns the file with the watchers' addresses.
+// watchersList returns the file that lists the watchers' API URLs.
 func watchersList(watchers []api.Watcher) file {
 	var urls []string
 	for _, w := range watchers {

@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Installation is what a person says about a new installation.
+// Installation holds the operator's settings for a new installation, from the flags of "failoverd init".
 type Installation struct {
 	// Store is the URL of the object store.
 	Store string
@@ -105,7 +105,7 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	return outcome, h.finish()
 }
 
-// planInit returns the steps that found the installation, and the settings that they give the watcher.
+// planInit returns the steps that create a new installation, and the settings of its first watcher.
 func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Settings, error) {
 	p := Plan{Title: h.title() + ", and founds an installation"}
 	if present, err := pki.Inspect(etc("watcher.crt")); err == nil && (present.Name != h.Name || !slices.Contains(present.Hosts, h.Address)) {
@@ -152,7 +152,7 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 	return p, settings, nil
 }
 
-// testStore sees that the watchers can publish in the store, before anything names it.
+// testStore verifies that the watchers can publish in the store, before any configuration names it.
 func (h *host) testStore(ctx context.Context, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -237,7 +237,7 @@ func (h *host) createWatcherPair(certPath, keyPath string) error {
 	return writeAll([]file{{keyPath, string(pem), forService}, {certPath, string(chain), public}})
 }
 
-// enrollSelf enrolls the first host's MySQL server, with a token that nobody sees.
+// enrollSelf enrolls the first host's MySQL server, with a token that it creates and never prints.
 func (h *host) enrollSelf(ctx context.Context, approved Plan) error {
 	e := enrollment{host: h}
 	c, err := OperatorClient()

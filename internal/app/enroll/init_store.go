@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// storeTimeout limits what init does at the store in one step.
+// storeTimeout limits the object store requests of one step.
 const storeTimeout = 30 * time.Second
 
 func signingKey() (publish.PrivateKey, error) {

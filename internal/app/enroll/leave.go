@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// LeaveOptions are what a person says about a host that leaves.
+// LeaveOptions are the operator's flags for "failoverd leave".
 type LeaveOptions struct {
 	// Master is the person's word that this host's MySQL server is the master, and that no other is writable.
 	Master bool
@@ -21,7 +21,7 @@ type LeaveOptions struct {
 	CutClients bool
 }
 
-// leaving is a host from which failoverd is taken off.
+// leaving is the state of one run of "failoverd leave", which removes failoverd from this host.
 type leaving struct {
 	*host
 	LeaveOptions
@@ -69,7 +69,7 @@ func Leave(ctx context.Context, o LeaveOptions, console Console) (outcome []stri
 	return append(l.outcome, name+" has left. The package can be removed."), nil
 }
 
-// checkEnrolled refuses a host with a service that a person has set up.
+// checkEnrolled returns an error if a service on this host was set up by hand, and not by an enrollment.
 func (l *leaving) checkEnrolled() error {
 	for _, service := range []struct {
 		configuration string
@@ -88,8 +88,8 @@ func (l *leaving) checkEnrolled() error {
 	return nil
 }
 
-// planLeader adds the step that releases all products, if this host's watcher is needed for a majority. Afterwards nobody could
-// replace an acker.
+// planLeader adds the step that tells the leader that this watcher leaves. If the others are no majority, the leader releases all
+// products (mode observe, semi-sync off), because nobody could replace an acker afterwards.
 func (l *leaving) planLeader(ctx context.Context, p *Plan) error {
 	word, err := l.tellLeader(ctx, pki.RoleWatcher, api.LeaveRequest{DryRun: true})
 	if err != nil || word == nil {

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// socket is a line of "ss". The ends are HOST:PORT, or for a Unix socket its inode.
+// socket is one line of the output of "ss". local and peer are HOST:PORT, or the inode for a Unix socket.
 type socket struct {
 	state, path, local, peer string
 	// program and pid are empty if no process of this host has it.
@@ -38,7 +38,7 @@ func parseSockets(listing string) (all []socket) {
 	return all
 }
 
-// accepts reports whether an end of a TCP connection is this listening socket's.
+// accepts reports whether this listening socket covers the TCP address end (HOST:PORT).
 func (s socket) accepts(end string) bool {
 	host, port := cutPort(s.local)
 	_, other := cutPort(end)
@@ -50,8 +50,8 @@ func cutPort(end string) (host, port string) {
 	return end[:max(at, 0)], end[at+1:]
 }
 
-// proxyClients describes who is connected to the ports of the process with the pid. lately are the ports with connections that ended
-// within the last minute, as those of PHP do after each request.
+// proxyClients parses the output of "ss", and describes the clients connected to the process pid. lately lists its ports whose connections
+// closed within the last minute, as those of PHP do after each request.
 func proxyClients(listing, pid string) (connected, lately []string) {
 	all, count := parseSockets(listing), map[string]int{}
 	programAt := map[string]string{}
@@ -79,7 +79,7 @@ func proxyClients(listing, pid string) (connected, lately []string) {
 	return connected, slices.Compact(lately)
 }
 
-// followerClients is proxyClients for this host's follower.
+// followerClients runs "ss", and returns the current and the recent clients of this host's proxy.
 func followerClients(ctx context.Context) (connected, lately []string, err error) {
 	pid := followUnit.property(ctx, "MainPID")
 	if pid == "" || pid == "0" {
@@ -93,7 +93,7 @@ func followerClients(ctx context.Context) (connected, lately []string, err error
 	return connected, lately, nil
 }
 
-// warnOfClients says in the plan who uses the proxy.
+// warnOfClients adds a warning to the plan if applications use the proxy.
 func warnOfClients(ctx context.Context, p *Plan) {
 	switch connected, lately, err := followerClients(ctx); {
 	case err != nil:

@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// enrolledFiles are the patterns of what an enrollment writes in etcDir. What a person cannot get again is not among them: ca.key, and
-// the backups' identity.txt.
+// enrolledFiles are the glob patterns of the files that an enrollment writes in etcDir, and that Leave removes. Irreplaceable files are not
+// listed: ca.key, and the backups' identity.txt.
 var enrolledFiles = []string{"guard.env", "watcher.yaml", "dump.yaml", "follow.yaml", "client.yaml", "accounts", "watchers", "secrets/*",
 	"watcher.crt", "watcher.key", "guard.crt", "guard.key", "dump.crt", "dump.key", "follower.crt", "follower.key", "operator.crt",
 	"operator.key", "issuer.crt", "issuer.key", "publish.key", "publish.pub", "ca.crt"}
 
-// serviceState are the patterns of what the services keep for themselves, as in packaging/deb/postrm. A store in their directories stays.
+// serviceState are the glob patterns of the services' state, as in packaging/deb/postrm. A store in their directories stays.
 var serviceState = []string{watcherData + "/raft.db", watcherData + "/snapshots", watcherData + "/joining", watcherData + "/disk.probe",
 	watcherData + "/bootstrap", watcherData + "-follow/config*.json", watcherData + "-follow/state.json", watcherData + "-dump/drill",
 	watcherData + "-dump/passwords-*"}
@@ -51,7 +51,7 @@ func (l *leaving) planRemoval(ctx context.Context, p *Plan) {
 	}
 }
 
-// remove adds a step that removes what matches the patterns, in their order, and the directories of drop-ins that become empty.
+// remove adds a step that removes the files matching the patterns, in order, and any drop-in directory that becomes empty.
 func (p *Plan) remove(patterns []string) {
 	matching := func() (paths []string) {
 		for _, pattern := range patterns {

@@ -12,10 +12,10 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// leftHeader begins the option file of a server that has left.
+// leftHeader is the first line of MySQL's option file after "failoverd leave".
 const leftHeader = "# \"failoverd leave\" has kept these settings, which replication needs. The file is yours now.\n"
 
-// leavingServer is the MySQL server of a host that leaves.
+// leavingServer is the MySQL server of a host that runs "failoverd leave".
 type leavingServer struct {
 	database
 	// insists is LeaveOptions.Master.
@@ -26,8 +26,8 @@ type leavingServer struct {
 	users []string
 }
 
-// staysMaster decides whether a server that leaves is to start writable. word is the leader's reply, or nil. It refuses where a wrong
-// guess could leave two servers writable, or none.
+// staysMaster decides whether a leaving server should start writable. word is the leader's reply or nil, and insists is --master. It
+// returns an error where a wrong guess could leave two servers writable, or none.
 func staysMaster(f local.Facts, word *api.LeaveReply, insists bool, name string) (bool, error) {
 	const ifMaster = "if it is the master, and no other server is writable: \"failoverd leave --master\". "
 	named, other := namedMaster(word), word != nil && word.Master != word.Server
@@ -54,7 +54,7 @@ func staysMaster(f local.Facts, word *api.LeaveReply, insists bool, name string)
 	return true, nil
 }
 
-// namedMaster reports whether the leader has said that the server is the master.
+// namedMaster reports whether the leader's reply names this server as the master. word may be nil.
 func namedMaster(word *api.LeaveReply) bool {
 	return word != nil && word.Server != "" && word.Master == word.Server
 }
@@ -105,7 +105,7 @@ func (l *leaving) planServer(ctx context.Context, p *Plan) (err error) {
 	return nil
 }
 
-// decide is staysMaster. It also refuses a master that a leader may still replace.
+// decide reports whether the server stays the master. It fails if an unreachable leader could still fail it over.
 func (s *leavingServer) decide(ctx context.Context) (master bool, err error) {
 	if master, err = staysMaster(s.facts, s.word, s.insists, s.Name); !master || namedMaster(s.word) {
 		return master, err
@@ -118,7 +118,7 @@ func (s *leavingServer) decide(ctx context.Context) (master bool, err error) {
 	return true, err
 }
 
-// checkStill sees that the server has the part for which the steps were made.
+// checkStill re-reads the server, and fails if it has changed between master and replica since the plan was made.
 func (s *leavingServer) checkStill(ctx context.Context, master bool) (err error) {
 	if s.facts, err = s.mysql.Facts(ctx); err != nil {
 		return err
@@ -146,9 +146,9 @@ func (s *leavingServer) planMaster(p *Plan) {
 	p.note("The account for replication stays.")
 }
 
-// freeMaster locks the watchers out, and lets commits wait for nobody. With semi-sync off a former master would answer the commits
-// that a failover has left waiting. So without the word of the leader or of a person, the ackers must confirm this master. They then
-// also have the end of the watchers' accounts before it starts writable, and no failover can do without them.
+// freeMaster drops the watchers' accounts and switches semi-sync off. With semi-sync off, a former master would confirm commits that a
+// failover left waiting. So unless the leader or the operator has confirmed this master, its ackers must acknowledge a commit first. They
+// then also receive the dropping of the accounts before it starts writable, and no failover can do without them.
 func (s *leavingServer) freeMaster(ctx context.Context) error {
 	if s.insists || namedMaster(s.word) {
 		if err := s.mysql.StopWaiting(ctx); err != nil {
@@ -197,7 +197,7 @@ func (s *leavingServer) planReplica(p *Plan) {
 	})
 }
 
-// options returns the option file's content. An enrollment that was given up may have written none.
+// options returns the option file's content. An aborted enrollment may have written none.
 func (s *leavingServer) options() string {
 	content, err := os.ReadFile(s.optionFile)
 	if err != nil {
@@ -206,7 +206,7 @@ func (s *leavingServer) options() string {
 	return string(content)
 }
 
-// startAlone gives the server the settings for its next start.
+// startAlone writes the settings with which MySQL starts once failoverd is gone.
 func (s *leavingServer) startAlone(ctx context.Context, settings local.Settings) error {
 	if err := (file{s.optionFile, leftHeader + settings.Replace(s.options()), public}).write(); err != nil {
 		return err
@@ -217,7 +217,7 @@ func (s *leavingServer) startAlone(ctx context.Context, settings local.Settings)
 	return s.mysql.ForgetPersisted(ctx, settings)
 }
 
-// droppedUsers returns failoverd's accounts but that for replication, the control account first.
+// droppedUsers returns failoverd's MySQL accounts except the replication account, the control account first.
 func droppedUsers() []string {
 	listed, _ := os.ReadFile(accountsFile) // enrollments of 0.3.0 have none
 	if users := strings.Fields(string(listed)); len(users) > 0 {

@@ -13,8 +13,8 @@ import (
 // loginsName is the name of the files that KeepLogins writes in MySQL's option directory. deploy/mysqld-logins.conf removes them.
 const loginsName = "/zz-failoverd-logins"
 
-// KeepLogins runs before mysqld starts. After a clone it lets that start give root and Debian's maintenance account this host's
-// logins back. An init_file of a person's own is not displaced.
+// KeepLogins runs before mysqld starts. After a clone it writes an init_file that restores this host's logins for root and Debian's
+// maintenance account. It does nothing if the operator has set an init_file.
 func KeepLogins(ctx context.Context) error {
 	options, err := command(ctx, "my_print_defaults", "mysqld", "server")
 	dir, datadir := optionDir(), "/var/lib/mysql"

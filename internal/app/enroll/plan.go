@@ -23,14 +23,14 @@ type Plan struct {
 	Notes []string
 }
 
-// Step is one change.
+// Step is one change to the host, with its description. It is safe to repeat.
 type Step struct {
 	// Text says what the step does, as an order: "start failoverd-guard".
 	Text string
 	do   func(context.Context) error
 }
 
-// Console shows a command's work to a person.
+// Console shows the plan and its progress to the operator, and asks for confirmation.
 type Console interface {
 	// Propose shows the plan. It returns true if the plan is to run.
 	Propose(ctx context.Context, plan Plan) (bool, error)

@@ -31,7 +31,7 @@ func Refresh(ctx context.Context, version string) (changed []string, err error) 
 	return changed, errors.Join(failures...)
 }
 
-// hostReport returns what the leader cannot see in a certificate: the version, and what Init has left here.
+// hostReport returns the facts about this host that its certificate lacks: the version, and which keys from Init are still here.
 func hostReport(version string) api.HostReport {
 	report := api.HostReport{Version: version, HasCAKey: exists(etc("ca.key"))}
 	if c, err := pki.Inspect(etc(operator + ".crt")); err == nil && exists(etc(operator+".key")) {
@@ -40,7 +40,7 @@ func hostReport(version string) api.HostReport {
 	return report
 }
 
-// refresh asks the leader with the certificate of one role.
+// refresh renews one role's certificate if it is due, and updates the list of watchers. It returns what it has changed.
 func refresh(ctx context.Context, role string, report api.HostReport) (changed []string, err error) {
 	c, err := client(role)
 	if err != nil {

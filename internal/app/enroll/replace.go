@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 )
 
-// isGone reports whether address is an IP address that none of the interfaces has. It has changed, or belongs to a NAT.
+// isGone reports whether address is an IP address that no interface has, because it has changed or belongs to a NAT.
 func isGone(address string, interfaces []net.Addr) bool {
 	ip, err := netip.ParseAddr(address)
 	return err == nil && !slices.ContainsFunc(interfaces, func(own net.Addr) bool {
@@ -21,7 +21,7 @@ func isGone(address string, interfaces []net.Addr) bool {
 	})
 }
 
-// succeed gives the host the name of the one that the token replaces. Only such a token may give it another address.
+// succeed gives this host the name of the host that the token replaces, if any. Only such a token may change its address.
 func (e *enrollment) succeed(grant api.Grant) error {
 	switch e.replaces = grant.Replaces != ""; {
 	case e.replaces && e.named && e.Name != grant.Replaces:
@@ -37,8 +37,8 @@ func (e *enrollment) succeed(grant api.Grant) error {
 	return nil
 }
 
-// keptFiles returns the files that a watcher which replaces itself keeps, with its new address, and without the revoked operator's
-// certificate. Everything else in them stays as a person may have edited it.
+// keptFiles returns the configuration files of a watcher that re-enrolls, with its new address and without the revoked operator's
+// certificate. Manual edits are kept.
 func (h *host) keptFiles() (files []file) {
 	edit := func(name string, change func(string) string) {
 		text, err := os.ReadFile(etc(name))
@@ -55,7 +55,7 @@ func (h *host) keptFiles() (files []file) {
 	return files
 }
 
-// withAddress returns a watcher's configuration with another address before its two ports.
+// withAddress replaces the host former by address in the API and Raft addresses of a watcher's configuration text.
 func withAddress(text, former, address string) string {
 	for _, port := range []string{apiPort, raftPort} {
 		text = regexp.MustCompile(`([^\w.-])`+regexp.QuoteMeta(net.JoinHostPort(former, port))+`\b`).

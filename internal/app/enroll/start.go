@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
-// start is the state from which a MySQL server comes into its product.
+// start says how a MySQL server joins its product: as the first master, by a clone, or with the data that it has.
 type start int
 
 const (
@@ -20,12 +20,12 @@ const (
 	chainMember
 )
 
-// users returns the names of failoverd's accounts.
+// users returns the user names of failoverd's MySQL accounts.
 func users(g api.Grant) []string {
 	return []string{g.Probe.User, g.Control.User, g.Replication.User, g.Dump.User}
 }
 
-// startOf decides how the server called name comes into the product. It refuses every server whose data would be overwritten.
+// startOf decides how the named server joins the product. It refuses every server whose data would be overwritten.
 func startOf(f local.Facts, g api.Grant, name, product string) (start, error) {
 	contents, hasAccounts := f.Contents(users(g)), f.HasAccount(g.Control.User)
 	switch {

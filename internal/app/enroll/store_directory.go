@@ -13,10 +13,10 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// storeMark returns the file by which hosts know the directory of the installation whose CA has this pin. No key of a store names it.
+// storeMark returns the marker file that identifies dir as the store of the installation with this CA pin. It is no object key.
 func storeMark(dir, pin string) string { return filepath.Join(dir, ".installation-"+pin) }
 
-// planStoreMark adds the step that marks a store that is a directory. The watchers publish nothing there before the first product.
+// planStoreMark adds the step that writes the marker file into a directory store, which is empty until the first product exists.
 func (p *Plan) planStoreMark(store string) {
 	dir := directoryOf(store)
 	if dir == "" {
@@ -52,8 +52,8 @@ func sharesStore(dir, pin, publicKeys string) bool {
 	return err == nil
 }
 
-// checkStoreIsShared refuses a host that would write into a directory of its own in place of the watchers' one.
-// A host that does not write there goes on without it: its grant loses the store.
+// checkStoreIsShared returns an error if this host would write to a directory store that it does not share with the watchers. A host that
+// only reads continues without the store, which is removed from grant.
 func (h *host) checkStoreIsShared(grant *api.Grant, pin string) error {
 	dir := directoryOf(grant.Store)
 	switch {

@@ -13,10 +13,10 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// commandTimeout limits a program. systemd itself waits for ever for some units, MySQL's among them.
+// commandTimeout limits the run time of an external command. systemd itself waits for ever for some units, MySQL's among them.
 const commandTimeout = 15 * time.Minute
 
-// command runs a program and returns what it printed. The error has that too.
+// command runs a program and returns its combined output. On failure, the error contains the output too.
 func command(ctx context.Context, program string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, fmt.Errorf(
 		"\"%s %s\" has not ended within %s; \"systemctl list-jobs\" shows what goes on", program, strings.Join(args, " "), commandTimeout))
@@ -31,7 +31,7 @@ func command(ctx context.Context, program string, args ...string) (string, error
 	return text, nil
 }
 
-// check runs a command of this program that tests a service's configuration as its unit will read it.
+// check runs failoverd itself with args, to test a service's configuration as its systemd unit will read it.
 func check(ctx context.Context, args ...string) error {
 	self, err := os.Executable()
 	if err == nil {
@@ -61,7 +61,7 @@ func (u unit) installed(ctx context.Context) bool { return u.property(ctx, "Load
 // oldestSystemd is the first version with LoadCredential, by which the units give the services their passwords.
 const oldestSystemd = 247
 
-// checkInstalled refuses a host on which the services could not run.
+// checkInstalled returns an error unless the host has a recent systemd, failoverd's units and the service user.
 func checkInstalled(ctx context.Context) error {
 	version, _ := command(ctx, "systemctl", "--version") // without systemd no unit is installed
 	if err := checkSystemd(version); err != nil {
@@ -87,7 +87,7 @@ func checkSystemd(version string) error {
 		number, oldestSystemd).WithHelp("take Debian 11, Ubuntu 22.04, RHEL 9 or later")
 }
 
-// dropIn returns a drop-in of the service.
+// dropIn returns the systemd drop-in file name.conf for the unit.
 func (u unit) dropIn(name, content string) file {
 	return file{fmt.Sprintf("%s/%s.service.d/%s.conf", unitsDir, u, name), content, public}
 }
@@ -104,7 +104,7 @@ func (u unit) mayWrite(dirs ...string) file {
 // unitWord quotes a path for a unit file.
 func unitWord(path string) string { return strconv.Quote(strings.ReplaceAll(path, "%", "%%")) }
 
-// systemctl runs a verb on the unit with the present unit files. Its error has the end of the unit's log.
+// systemctl reloads the unit files, and runs "systemctl verb" on the unit. An error includes the last lines of the unit's log.
 func (u unit) systemctl(ctx context.Context, verb string) error {
 	if _, err := command(ctx, "systemctl", "daemon-reload"); err != nil {
 		return err
@@ -123,7 +123,7 @@ func (u unit) withLog(ctx context.Context, err error) error {
 // settleTime is how long a service must keep running to count as started. systemd only knows that its program was found.
 const settleTime = time.Second
 
-// start adds a step that enables and starts the unit, and sees that it keeps running. With anew it restarts one that runs.
+// start adds a step that enables and starts the unit, and verifies that it stays up. With anew it restarts a running unit.
 func (p *Plan) start(u unit, anew bool) {
 	p.add("start "+string(u), func(ctx context.Context) error {
 		verb := "start"

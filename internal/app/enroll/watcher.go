@@ -94,7 +94,8 @@ func directoryOf(store string) string {
 	return ""
 }
 
-// storeDirectory is for a store that is a directory. It adds a step that makes it, and returns the drop-in that opens it to the unit.
+// storeDirectory adds a step that creates a directory store, and returns the drop-in that lets the unit write there. For a bucket it
+// does nothing.
 func (p *Plan) storeDirectory(u unit, store string) []file {
 	dir := directoryOf(store)
 	if dir == "" {

@@ -16,10 +16,10 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// DefaultProxy is where the applications of a web server reach the master, unless the person says otherwise.
+// DefaultProxy is the default address of the local proxy, through which a web server's applications reach the master.
 const DefaultProxy = "127.0.0.1:6446"
 
-// Target is a file that the follower keeps up to date.
+// Target is an application's config file with the master's address, which the follower keeps up to date.
 type Target struct {
 	// Kind names one of the templates in deploy/templates, such as php.
 	Kind, Path string
@@ -28,7 +28,7 @@ type Target struct {
 // TargetKinds lists the kinds of a Target. The other templates are for proxies, which need more setup.
 var TargetKinds = []string{"php", "env", "django.py", "database.yml"}
 
-// ParseTarget reads a target as the command line has it, KIND=PATH.
+// ParseTarget parses the command-line form of a Target, KIND=PATH.
 func ParseTarget(text string) (Target, error) {
 	kind, path, _ := strings.Cut(text, "=")
 	if !slices.Contains(TargetKinds, kind) || !filepath.IsAbs(path) || strings.HasSuffix(path, "/") {
@@ -92,7 +92,7 @@ func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 // socketDir is the RuntimeDirectory of the follower's unit.
 const socketDir = "/run/failoverd"
 
-// checkProxy refuses a proxy that could not work.
+// checkProxy returns an error if the token does not cover the proxy's product, or the proxy cannot listen on its address.
 func (h *host) checkProxy(ctx context.Context, one proxy.Config) error {
 	switch {
 	case one.Product == "":

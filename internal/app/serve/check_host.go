@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// CheckHost returns what would keep this process from using its data directory and addresses. A port that is in use is no error:
-// the watcher may be running.
+// CheckHost returns an error if this process cannot write its data directory or listen on its addresses. A port that is in use is no error,
+// because the watcher may be running.
 func (p *Service) CheckHost() error {
 	errs := []error{checkWritable(p.cfg.Data)}
 	files, _ := os.ReadDir(p.cfg.Data)
@@ -35,7 +35,7 @@ func (p *Service) CheckHost() error {
 	return errors.Join(errs...)
 }
 
-// checkWritable returns nil if this process may write to path, or may make it.
+// checkWritable returns nil if this process may write to path, or may create it.
 func checkWritable(path string) error {
 	const write = 2 // W_OK of access(2)
 	err := syscall.Access(path, write)

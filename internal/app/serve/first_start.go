@@ -25,9 +25,9 @@ const (
 	remindEvery = time.Minute
 )
 
-// MarkFirstStart lets the watcher of dataDir found the cluster, as --bootstrap does: at once if it runs, else at its next start.
-// The watcher removes the mark as soon as it has state. The mark belongs to the owner of dataDir. If dataDir is missing it is
-// made, and systemd gives both to the unit's user.
+// MarkFirstStart writes a marker file that lets the watcher of dataDir bootstrap the Raft cluster, as --bootstrap does: at once if it runs,
+// else at its next start. The watcher removes the file as soon as it has state. The file belongs to the owner of dataDir. A missing dataDir
+// is created, and systemd gives both to the unit's user.
 func MarkFirstStart(dataDir string) error {
 	if err := owned.MkdirAll(dataDir, 0o700); err != nil {
 		return fmt.Errorf("mark the first start: %w", err)
@@ -44,14 +44,14 @@ func MarkFirstStart(dataDir string) error {
 	return mark.Close()
 }
 
-// founder is the part of a Raft node that a first start needs.
+// founder is the part of a Raft node that is needed to bootstrap a new cluster.
 type founder interface {
 	Peers() []cluster.Peer
 	Found() error
 }
 
-// awaitCluster founds the cluster when the mark appears, and logs what helps while the watcher is a member of none.
-// A member removes the mark, also one that is made later: it must not outlive the state. It returns when ctx is done.
+// awaitCluster bootstraps the Raft cluster when the marker file appears, and logs advice while the watcher is in no cluster. A member
+// removes the file, even one written later, because it must not outlive the Raft state. It runs until ctx is done.
 func awaitCluster(ctx context.Context, node founder, dataDir string, log hclog.Logger) {
 	path := filepath.Join(dataDir, firstStartMark)
 	var reminded time.Time

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// installation has what this watcher hands to hosts that enroll.
+// installation holds the CA, the certificate issuer and the settings that this watcher gives to enrolling hosts.
 type installation struct {
 	*pki.Issuer
 	ca       []byte
@@ -20,7 +20,7 @@ type installation struct {
 	otherCA  bool
 }
 
-// CA returns the file ca.crt.
+// CA returns the content of ca.crt.
 func (i installation) CA() []byte { return i.ca }
 
 // VerifiesWithOtherCA reports whether mysql.ca names another file than tls.ca.
@@ -69,7 +69,7 @@ func (p *Service) readInstallation() (control.Installation, error) {
 	return installation{Issuer: issuer, ca: ca, settings: settings, otherCA: cfg.MySQL.CA != "" && cfg.MySQL.CA != cfg.TLS.CA}, nil
 }
 
-// notShared lists the keys of the configuration that are set, and that a watcher does not get when it enrolls.
+// notShared lists the configuration keys that are set here, but are not passed on to a newly enrolled watcher.
 func notShared(cfg config.Config) (keys []string) {
 	for _, key := range []struct {
 		name string

@@ -19,7 +19,7 @@ func (b *backend) Certificates() map[string]pki.Identity {
 	return shown
 }
 
-// Outdated returns the other members whose latest answer was that of a watcher before 0.3.0.
+// Outdated returns the IDs of the other watchers that, by their latest response, run a release before 0.3.0.
 func (b *backend) Outdated() []string {
 	return slices.DeleteFunc(b.peers.Others(), func(id string) bool {
 		obeys, answered := b.peers.revocations.Load(id)
@@ -27,7 +27,7 @@ func (b *backend) Outdated() []string {
 	})
 }
 
-// refuseRevoked returns a check that fails for a certificate that the watcher's journal has revoked.
+// refuseRevoked returns a TLS connection check that rejects certificates which the journal lists as revoked.
 func refuseRevoked(w *watcher.Watcher) func(*tls.ConnectionState) error {
 	return func(other *tls.ConnectionState) error {
 		who := pki.Identify(other)

@@ -12,13 +12,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// credentialsFor returns the accounts with the passwords of a product, or of the files if it has none.
+// credentialsFor returns the MySQL accounts with the product's passwords from the journal, or else with those from the files.
 func (p *Service) credentialsFor(product string) mysql.Credentials {
 	return app.WithKeyrings(p.credentials, func(account journal.Account) []string { return p.state().Passwords[product].Of(account) })
 }
 
-// credentialsAt is credentialsFor the product that has the server at the time of each login. A server that has left the inventory is
-// shown no password.
+// credentialsAt returns the MySQL accounts for a server. Each login uses the passwords of the product that has the server at that time.
+// A server that has left the inventory is sent no password.
 func (p *Service) credentialsAt(server topology.Server) mysql.Credentials {
 	isIt := func(s topology.Server) bool { return s.Port == server.Port && s.Host == server.Host }
 	return app.WithKeyrings(p.credentials, func(account journal.Account) []string {
@@ -35,13 +35,13 @@ func (p *Service) credentialsAt(server topology.Server) mysql.Credentials {
 	})
 }
 
-// accounts implements control.Accounts.
+// accounts implements control.Accounts: the MySQL operations that a password rotation needs.
 type accounts struct {
 	*Service
 	peers *peers
 }
 
-// UnawareWatchers implements control.Accounts.
+// UnawareWatchers returns the other watchers that do not use the journal's passwords, and those that have not answered yet.
 func (a accounts) UnawareWatchers() (outdated, unheard []string) {
 	for _, id := range a.peers.Others() {
 		if keeps, answered := a.peers.passwords.Load(id); !answered {
@@ -59,27 +59,27 @@ func (a accounts) login(at topology.Server, as api.Account) conn.Login {
 	return login
 }
 
-// Count implements control.Accounts.
+// Count returns the number of MySQL accounts with this user name on the server.
 func (a accounts) Count(ctx context.Context, at topology.Server, user string) (int, error) {
 	return mysql.CountAccounts(ctx, a.controlConfig(at).Login(), user)
 }
 
-// LogsIn implements control.Accounts.
+// LogsIn reports whether the account can log in to the server with its password.
 func (a accounts) LogsIn(ctx context.Context, at topology.Server, as api.Account) (bool, error) {
 	return mysql.LogsIn(ctx, a.login(at, as))
 }
 
-// Change implements control.Accounts.
+// Change logs in to the server as the account, and changes that account's password.
 func (a accounts) Change(ctx context.Context, at topology.Server, as api.Account, password string) error {
 	return mysql.ChangeOwnPassword(ctx, a.login(at, as), password)
 }
 
-// NewConnectionID implements control.Accounts.
+// NewConnectionID opens a new connection to the server and returns its ID.
 func (a accounts) NewConnectionID(ctx context.Context, at topology.Server) (uint64, error) {
 	return mysql.NewConnectionID(ctx, a.controlConfig(at).Login())
 }
 
-// EndSessions implements control.Accounts.
+// EndSessions kills the users' sessions on the server whose connection ID is below before.
 func (a accounts) EndSessions(ctx context.Context, at topology.Server, users []string, before uint64) error {
 	return mysql.EndSessions(ctx, a.controlConfig(at).Login(), users, before)
 }

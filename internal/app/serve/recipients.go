@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// recipients returns the age public keys of a product's backups, and none if they are not encrypted or there are none. noted is what
-// the journal has. Where that does not say, the backups in the watchers' own stores do. What stays unknown is an error.
+// recipients returns the age public keys of a product's backups, or none if they are unencrypted or do not exist. It uses noted, the
+// journal's record, or else the backups in the watchers' stores. It fails if neither gives the answer.
 func (all configStores) recipients(ctx context.Context, product string, noted *journal.Encryption) ([]string, error) {
 	if noted != nil && !noted.Unknown {
 		return noted.Recipients, nil

@@ -156,7 +156,7 @@ func (p *Service) readActivity(ctx context.Context, s topology.Server, long time
 	return mysql.ReadActivity(ctx, p.probeConfig(s).Login(), long)
 }
 
-// readClients reads who is connected to a server with the probe account.
+// readClients uses the probe account to read which clients are connected to a server.
 func (p *Service) readClients(ctx context.Context, s topology.Server) ([]topology.Clients, error) {
 	return mysql.ReadClients(ctx, p.probeConfig(s).Login())
 }

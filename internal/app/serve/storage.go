@@ -9,10 +9,10 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
-// storageTooOld is the age at which another watcher's report is forgotten. The leader asks several times a second.
+// storageTooOld is the age at which another watcher's disk report is ignored. The leader asks several times a second.
 const storageTooOld = 5 * time.Second
 
-// storageReports keeps what the other watchers said last about their disks.
+// storageReports holds the latest disk status that each of the other watchers has reported.
 type storageReports struct {
 	mu sync.Mutex
 	by map[string]storageReport
@@ -56,7 +56,7 @@ func (b *backend) ownStorage() (s api.Storage) {
 	return s
 }
 
-// storageOf returns what is known here of a member's disk.
+// storageOf returns the disk status of a Raft member, as far as this watcher knows it.
 func (b *backend) storageOf(p cluster.PeerStatus) api.Storage {
 	if p.ID == b.cfg.ID {
 		return b.ownStorage()

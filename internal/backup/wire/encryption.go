@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// Encryption says for whom a dump service encrypts the backups. Without recipients they are not encrypted.
+// Encryption lists the public keys for which a dump service encrypts the backups. Without recipients they are not encrypted.
 type Encryption struct {
 	// Recipients are age public keys.
 	Recipients []string
 }
 
-// AddTo adds the encryption to a query, for the reason given at Schedule.Query.
+// AddTo adds the recipients to the URL query of a report. Older watchers ignore a query parameter, but refuse an unknown field.
 func (e Encryption) AddTo(query url.Values) { query.Set("recipients", strings.Join(e.Recipients, " ")) }
 
-// ParseEncryption is the inverse of Encryption.AddTo. It returns nil for a query that does not say.
+// ParseEncryption is the inverse of Encryption.AddTo. It returns nil if the query lacks the parameter.
 func ParseEncryption(query url.Values) *Encryption {
 	if !query.Has("recipients") {
 		return nil

@@ -12,15 +12,15 @@ type Password struct {
 	Password string     `json:"password"`
 }
 
-// PasswordID names a Password. It is 0 for that of the service's configuration.
+// PasswordID identifies a version of the dump account's password. 0 is the password in the service's configuration.
 type PasswordID uint64
 
-// AddTo adds the ID to a query, for the reason given at Schedule.Query.
+// AddTo adds the ID to the URL query of a report. Older watchers ignore a query parameter, but refuse an unknown field.
 func (id PasswordID) AddTo(query url.Values) {
 	query.Set("passwordID", strconv.FormatUint(uint64(id), 10))
 }
 
-// ParsePasswordID is the inverse of PasswordID.AddTo. It returns nil for a query that does not say.
+// ParsePasswordID is the inverse of PasswordID.AddTo. It returns nil if the query has no valid ID.
 func ParsePasswordID(query url.Values) *PasswordID {
 	id, err := strconv.ParseUint(query.Get("passwordID"), 10, 64)
 	if err != nil {

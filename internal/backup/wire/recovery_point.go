@@ -28,10 +28,10 @@ func (r Report) RecoveryPoint() RecoveryPoint {
 	return point
 }
 
-// stalledAfterMs is the age from which a reason for a recovery point to stand still is told. A failover is over by then.
+// stalledAfterMs is how old the recovery point must be before Stalled reports a reason. A failover is over by then.
 const stalledAfterMs = 15_000
 
-// Stalled says what about the dump slave keeps the recovery point from following the master; empty for nothing.
+// Stalled returns the problem at the dump slave that keeps the recovery point from advancing, or "".
 func (r Report) Stalled() string {
 	if point := r.RecoveryPoint(); r.Restorable == nil || point.Known() && point.AgeMs < stalledAfterMs {
 		return ""
@@ -55,6 +55,7 @@ func (r Report) reachedBy(s StoreReport) (agesMs []int64) {
 	return agesMs
 }
 
+// recoveryLimitMs returns the age that the recovery point stays below while backups are healthy.
 func (r Report) recoveryLimitMs() int64 {
 	switch {
 	case r.Schedule != nil && r.Schedule.ShipEveryMs > 0:

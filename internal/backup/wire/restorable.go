@@ -41,7 +41,7 @@ const (
 	NotEncrypted      EncryptedPart = "none"
 )
 
-// EncryptionText is a clause for people. r is nil for a dump service of an earlier release.
+// EncryptionText describes the state of encryption, such as "not encrypted". r is nil for a dump service of an earlier release.
 func (r *Restorable) EncryptionText() string {
 	switch {
 	case r == nil:
@@ -55,7 +55,7 @@ func (r *Restorable) EncryptionText() string {
 	return "encryption unknown"
 }
 
-// RangeText is a clause for people on the moments that a restore can reach. r is nil for a dump service of an earlier release.
+// RangeText describes the time ranges that can be restored. r is nil for a dump service of an earlier release.
 func (r *Restorable) RangeText() string {
 	if r == nil {
 		return "the range of a restore is unknown: this release of the dump service does not report it"
@@ -93,7 +93,7 @@ func (r *Restorable) RangeText() string {
 	return text
 }
 
-// AddTo adds it to the query of a report, for the same reason as Schedule.Query.
+// AddTo adds r to the URL query of a report. Older watchers ignore a query parameter, but refuse an unknown field.
 func (r Restorable) AddTo(query url.Values) {
 	text, _ := json.Marshal(r) // fails only for a year beyond 9999, and then the leader refuses the empty text
 	query.Set("restorable", string(text))

@@ -8,9 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Report is what the dump service of a product says of itself to the leading
-// watcher, about once a second. Ages are milliseconds as the dump machine measured
-// them, -1 where nothing is known: no two machines' clocks are compared.
+// Report is the status that a product's dump service sends to the leading watcher, about once a second. Ages are in milliseconds as the
+// dump machine measured them, or -1 if unknown: no two machines' clocks are compared.
 type Report struct {
 	// Instance names the process. It reveals a second dump service for the same product, which is a mistake.
 	Instance string `json:"instance"`
@@ -53,7 +52,7 @@ type Report struct {
 	Restorable *Restorable `json:"restorable,omitempty"`
 }
 
-// Day is what there is of one day (UTC).
+// Day counts the snapshots and drills of one day (UTC).
 type Day struct {
 	Date string `json:"date"` // such as 2026-12-22
 	// Snapshots are those that are kept, Passed and Failed the drills.
@@ -80,7 +79,7 @@ type Copy struct {
 	Diverged bool `json:"diverged,omitempty"`
 }
 
-// Running is how far a snapshot is.
+// Running is the progress of the snapshot that is being taken.
 type Running struct {
 	ForMs int64 `json:"forMs"` // since it began
 	// Bytes were read, of Of that are expected; canonical rows, 0 when not known.

@@ -4,8 +4,8 @@
 //	GET /readers/PRODUCT?zone=a  host:port of each server to read from, a line each
 //	GET /v1/config               the signed document, as the watchers serve it (see publish.Feed)
 //
-// Whoever asks for application/json gets the servers with all that is published of them. 404 is for a product that is not
-// published, and 503 is for a while in which no server takes writes. The list of readers may be empty.
+// A client that accepts application/json gets all published fields of the servers. 404 is for a product that is not
+// published, and 503 means that no server takes writes. The list of readers may be empty.
 package answer
 
 import (
@@ -21,13 +21,13 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// What the answers have in their headers.
+// The response headers.
 const (
 	EpochHeader   = "Failoverd-Epoch"   // the product's
 	VersionHeader = "Failoverd-Version" // the document's
 )
 
-// reply is an answer in JSON. Only what was asked for is in it.
+// reply is the JSON response of /writer and /readers. Only the requested servers are set.
 type reply struct {
 	Product string           `json:"product"`
 	Epoch   uint64           `json:"epoch"`
@@ -39,7 +39,7 @@ type reply struct {
 	Products []string `json:"products,omitempty"`
 }
 
-// Handler answers from the newest document that feed has.
+// Handler returns the HTTP handler for /writer, /readers and /v1/config. It serves the newest config of feed.
 func Handler(feed *publish.Feed) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle(publish.FeedPath, feed)
@@ -67,7 +67,7 @@ func Handler(feed *publish.Feed) http.Handler {
 	return mux
 }
 
-// answer finds the product and lets pick take from it what was asked for.
+// answer responds to a request about one product. pick selects the servers for the response, or says why there are none.
 func answer(w http.ResponseWriter, r *http.Request, feed *publish.Feed, pick func(publish.Product, *reply) (text, missing string)) {
 	w.Header().Set("Cache-Control", "no-store")
 	head := feed.Head()
@@ -96,6 +96,7 @@ func answer(w http.ResponseWriter, r *http.Request, feed *publish.Feed, pick fun
 	write(w, r, http.StatusOK, text, out)
 }
 
+// write sends out as JSON if the client accepts that, and plain text otherwise.
 func write(w http.ResponseWriter, r *http.Request, status int, text string, out reply) {
 	if status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")
@@ -114,7 +115,7 @@ func write(w http.ResponseWriter, r *http.Request, status int, text string, out 
 	_, _ = w.Write([]byte(text))
 }
 
-// near are the servers in the zone, or all of them when it has none: a distant server is better than no server.
+// near returns the servers in the zone, or all servers if the zone has none: a distant server is better than no server.
 func near(servers []publish.Server, zone string) []publish.Server {
 	inside := slices.DeleteFunc(slices.Clone(servers), func(s publish.Server) bool { return s.Zone != zone })
 	if zone == "" || len(inside) == 0 {

@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// headerTimeout is how long a client may take to say what it wants.
+	// headerTimeout limits how long a client may take to send its request headers.
 	headerTimeout = 5 * time.Second
 	idleTimeout   = 2 * time.Minute
-	// endTimeout is how long answers under way may hold up the end of the process.
+	// endTimeout limits how long running requests may delay shutdown.
 	endTimeout = 500 * time.Millisecond
 )
 
-// CheckAddress says whether Listen may listen there: at a port of a loopback address, or at a Unix socket.
+// CheckAddress returns an error unless address is a loopback IP with a port, or the path of a Unix socket.
 func CheckAddress(address string) error {
 	if filepath.IsAbs(address) {
 		return socket.CheckPath(address)
@@ -37,7 +37,7 @@ func CheckAddress(address string) error {
 	return nil
 }
 
-// Listen opens all addresses, or none. A socket that a killed process left behind is replaced.
+// Listen opens all addresses, or none. It replaces a stale Unix socket of a killed process.
 func Listen(addresses []string) (listeners []net.Listener, err error) {
 	for _, address := range addresses {
 		listener, err := listen(address)
@@ -62,7 +62,7 @@ func listen(address string) (net.Listener, error) {
 	return socket.Listen(address)
 }
 
-// Serve answers until ctx ends, and closes the listeners then. The error is that of a listener which broke.
+// Serve runs the HTTP server until ctx ends, then closes the listeners. It returns an error only if a listener fails.
 func Serve(ctx context.Context, listeners []net.Listener, feed *publish.Feed) error {
 	server := &http.Server{Handler: Handler(feed), ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout}
 	serving, ctx := errgroup.WithContext(ctx)

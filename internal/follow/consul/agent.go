@@ -19,13 +19,13 @@ import (
 	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
-// agent speaks the HTTP API of Consul (API documentation, "KV Store" and "Transactions").
+// agent is a client for Consul's HTTP API (API documentation, "KV Store" and "Transactions").
 type agent struct {
 	url, token string
 	client     *http.Client
 }
 
-// pair is an entry of the key-value store as its API shows it.
+// pair is an entry of Consul's key-value store, as the API returns it.
 type pair struct {
 	Key         string
 	Value       []byte
@@ -33,7 +33,7 @@ type pair struct {
 	ModifyIndex uint64
 }
 
-// operation is one of a transaction, which has 64 at most.
+// operation is one operation of a Consul transaction. A transaction has at most 64.
 type operation struct {
 	Verb  string
 	Key   string
@@ -42,12 +42,12 @@ type operation struct {
 	Index uint64
 }
 
-// errRefused says that nothing of a transaction was done. Either a key is not as it was read, or the token may not write.
+// errRefused means that Consul rolled back a transaction: a key has changed since it was read, or the token may not write.
 var errRefused = errors.New("the transaction is refused")
 
 const (
 	connectTimeout = 3 * time.Second
-	// maxAnswer bounds what is read of an answer, in bytes.
+	// maxAnswer limits how much of a response is read.
 	maxAnswer = 16 << 20
 )
 
@@ -89,7 +89,7 @@ func (a *agent) read(ctx context.Context, prefix string) (map[string]pair, error
 	return now, nil
 }
 
-// commit does all operations or none.
+// commit runs the operations in one atomic transaction.
 func (a *agent) commit(ctx context.Context, operations []operation) error {
 	var body []map[string]operation
 	for _, o := range operations {
@@ -102,6 +102,7 @@ func (a *agent) commit(ctx context.Context, operations []operation) error {
 	return err
 }
 
+// call sends in as a JSON request and decodes the response into out. Either may be nil.
 func (a *agent) call(ctx context.Context, method, path string, in, out any) (status int, err error) {
 	var body io.Reader
 	if in != nil {
@@ -136,7 +137,7 @@ func (a *agent) call(ctx context.Context, method, path string, in, out any) (sta
 	return response.StatusCode, json.Unmarshal(answer, out)
 }
 
-// reason is what a refused transaction says, or else the whole answer.
+// reason returns the first error of a refused transaction, or else the whole response body.
 func reason(answer []byte) string {
 	var refused struct{ Errors []struct{ What string } }
 	if json.Unmarshal(answer, &refused) == nil && len(refused.Errors) > 0 {

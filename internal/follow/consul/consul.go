@@ -1,5 +1,5 @@
-// Package consul keeps the writers of all products in Consul's key-value store, under the keys that orchestrator uses, so
-// that what was made for those goes on to work.
+// Package consul writes each product's writer to Consul's key-value store. It uses orchestrator's key layout, so existing consumers keep
+// working.
 package consul
 
 import (
@@ -13,8 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Config is a Consul agent and where the keys are. Prefix/PRODUCT is host:port; below it are hostname, port, ipv4, ipv6
-// and epoch.
+// Config is the consul section of a target. The key Prefix/PRODUCT is the writer's host:port; below it are hostname, port, ipv4, ipv6 and
+// epoch.
 type Config struct {
 	URL    string        `yaml:"url"`    // of the agent, http://127.0.0.1:8500
 	CA     string        `yaml:"ca"`     // PEM file with the authorities of https; default the system's
@@ -49,8 +49,8 @@ func (c *Config) prefix() string {
 	return defaultPrefix
 }
 
-// Sync implements follow.Sink. The keys of a product change together, or not at all when another follower brought
-// them to a newer epoch. A product without a writer, or that is not published any more, keeps its keys.
+// Sync implements follow.Sink. It changes a product's keys atomically, and not at all if another follower has written a newer epoch. A
+// product that has no writer, or is no longer published, keeps its keys.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
 	return c.visit(ctx, d, slices.Sorted(maps.Keys(d.Products)), dry)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// plan is pure: what must be written for a product whose keys begin with root. The flags of the key epoch are the version
-// of the config that the keys are from.
+// plan returns the Consul operations that update one product's keys under root. It is pure. The flags of the key "epoch" hold the
+// version of the config that the keys are from.
 func plan(root string, p publish.Product, version uint64, known record.Addresses, now map[string]pair) (change string,
 	operations []operation, err error) {
 	if p.Writer == nil {
@@ -49,7 +49,7 @@ func plan(root string, p publish.Product, version uint64, known record.Addresses
 	return fmt.Sprintf("%s is %s, epoch %d", root, addr, p.Epoch), operations, nil
 }
 
-// addresses are empty when there is none of the kind, or it is not known: one of the last writer would be worse.
+// addresses returns the host's first IPv4 and IPv6 address. An unknown one is empty, which is better than keeping the old writer's.
 func addresses(host string, known record.Addresses) (ipv4, ipv6 string) {
 	found, _ := known.Of(host)
 	for _, a := range found {

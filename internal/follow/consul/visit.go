@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// tries is how often a transaction is planned anew when others write to its products at the same time.
+	// tries limits how often a transaction is replanned after concurrent writes to its products.
 	tries = 5
-	// productsAtOnce fit into one transaction: a product has six keys, and a transaction 64 operations at most.
+	// productsAtOnce is how many products fit into one transaction: each has six keys, and the limit is 64 operations.
 	productsAtOnce = 10
 )
 
-// visit compares some products with the keys in Consul, and writes what differs.
+// visit is the state of one sync: it compares products with their keys in Consul, and writes the differences.
 type visit struct {
 	agent    *agent
 	prefix   string
@@ -33,7 +33,8 @@ type visit struct {
 	failures record.Failures
 }
 
-// visit reads the keys once. Products whose keys are from another epoch go first, and do not wait for the addresses of the others.
+// visit reads all keys once and updates the products. Those with a changed epoch go first, and do not wait for the others' DNS
+// lookups.
 func (c *Config) visit(ctx context.Context, d *publish.Document, products []string, dry bool) (changes []string, err error) {
 	a, err := c.agent()
 	if err != nil {
@@ -63,7 +64,7 @@ func (c *Config) visit(ctx context.Context, d *publish.Document, products []stri
 
 func (v *visit) epochKey(product string) string { return v.prefix + "/" + product + "/epoch" }
 
-// bring writes the keys of those products that need it. Its error says that Consul cannot be asked.
+// bring writes the keys of the outdated products. It fails only if Consul is unavailable; other errors go to v.failures.
 func (v *visit) bring(ctx context.Context, products []string) error {
 	var hosts []string
 	for _, name := range products {
@@ -81,7 +82,7 @@ func (v *visit) bring(ctx context.Context, products []string) error {
 	return nil
 }
 
-// plan returns the products that are not as they should be, with their changes for people and for Consul.
+// plan returns the outdated products, a description of each change, and the Consul operations.
 func (v *visit) plan(products []string) (outdated, changes []string, operations []operation) {
 	for _, name := range products {
 		change, own, err := plan(v.prefix+"/"+name, v.document.Products[name], v.document.Version, v.known, v.now)
@@ -94,8 +95,8 @@ func (v *visit) plan(products []string) (outdated, changes []string, operations 
 	return outdated, changes, operations
 }
 
-// write changes some products in one transaction. When that is refused and nobody else has written to them, it tries each alone,
-// because a token may be good for some of them.
+// write updates products in one transaction. If Consul refuses it and there was no concurrent write, it tries each product separately,
+// because the token may allow only some.
 func (v *visit) write(ctx context.Context, products []string, tries int) error {
 	products, changes, operations := v.plan(products)
 	if len(products) == 0 {
@@ -132,7 +133,7 @@ func (v *visit) write(ctx context.Context, products []string, tries int) error {
 	return nil
 }
 
-// readAgain says whether somebody has written to one of the products since they were read.
+// readAgain reads the products' keys again, and reports whether another client has changed one since the last read.
 func (v *visit) readAgain(ctx context.Context, products []string) (overtaken bool, err error) {
 	keys := v.prefix + "/"
 	if len(products) == 1 {

@@ -1,4 +1,4 @@
-// Package haproxy keeps the servers of a running HAProxy's backends at the published config, by its runtime API.
+// Package haproxy updates the servers in a running HAProxy's backends from the published config, through the runtime API.
 package haproxy
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Config is an HAProxy and the backends that belong to products.
+// Config is the haproxy section of a target: the stats socket, and the backends of each product.
 type Config struct {
 	Socket   string              `yaml:"socket"` // its stats socket with "level admin": a path, or host:port
 	Products map[string]Backends `yaml:"products"`
@@ -60,10 +60,10 @@ func (c *Config) Check() (key, why string) {
 // Name implements follow.Sink.
 func (c *Config) Name() string { return "haproxy " + c.Socket }
 
-// LookAgain is how often HAProxy is compared with the config. After a reload it has no writers until then.
+// LookAgain returns the resync interval. It is short, because a reloaded HAProxy has no writers until the next sync.
 func (c *Config) LookAgain() time.Duration { return time.Second }
 
-// Sync implements follow.Sink. Products do not wait for each other's trouble.
+// Sync implements follow.Sink. A failing product does not delay the others.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
 	return c.visit(ctx, d, slices.Sorted(maps.Keys(c.Products)), dry, false)
 }

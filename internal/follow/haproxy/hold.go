@@ -10,11 +10,11 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Hold implements follow.Holder. It opens the backend's hold line and gives the writer the weight 0. New clients then go to the hold
-// line, where nothing listens, and HAProxy tries again for them until the writer has its weight back.
+// Hold implements follow.Holder. It enables the backend's hold server, a backup server where nothing listens, and sets the writer's weight
+// to 0. HAProxy then retries new clients' connections until the writer has its weight back.
 //
-// A weight cannot open a server that is in maintenance, so neither a hold nor its release can undo a failover. All that is known of a hold
-// is in HAProxy: every follower sees it, and ends one that is too old.
+// A weight cannot enable a server that is in maintenance, so neither a hold nor its release can undo a failover. All state of a hold is in
+// HAProxy: every follower sees it, and ends one that has expired.
 //
 // A frontend's maxconn 0 would hold too, but HAProxy 2.6.12 deadlocks and aborts when the limit is raised while a client waits.
 func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) (release func(context.Context) error, err error) {
@@ -54,10 +54,10 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 	return release, c.awaitIdle(ctx, b, line)
 }
 
-// holdLines are what a writer's backend needs to hold clients.
+// holdLines are the haproxy.cfg lines that a writer's backend needs to hold clients during a switchover.
 const holdLines = `"timeout connect 250ms", "retries 40", "option redispatch 1", "server ` + holdName + ` 127.0.0.1:1 backup disabled"`
 
-// release gives a line the weight that it had before the hold, unless it has one again. A later visit closes the hold line.
+// release restores the weight that a slot had before the hold, unless it is above 0 again. A later sync disables the hold server.
 func (c *Config) release(ctx context.Context, b backend, before slot) error {
 	now, err := c.readLine(ctx, b, before.name)
 	if err != nil || now.weight > 0 {
@@ -66,7 +66,7 @@ func (c *Config) release(ctx context.Context, b backend, before slot) error {
 	return c.weigh(ctx, b, before, []string{b.restoreWeight(before)}, func(weight int) bool { return weight > 0 })
 }
 
-// weigh runs commands that change a line's weight, and checks that they did.
+// weigh runs commands that change a slot's weight, and verifies the new weight with fits.
 func (c *Config) weigh(ctx context.Context, b backend, line slot, commands []string, fits func(weight int) bool) error {
 	answers, err := c.run(ctx, commands)
 	if err != nil {
@@ -79,7 +79,7 @@ func (c *Config) weigh(ctx context.Context, b backend, line slot, commands []str
 		answers)
 }
 
-// awaitIdle returns when a line has no sessions.
+// awaitIdle polls HAProxy until the slot has no sessions. It fails if ctx ends first.
 func (c *Config) awaitIdle(ctx context.Context, b backend, line slot) error {
 	for began := time.Now(); ; {
 		now, err := c.readLine(ctx, b, line.name)

@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// lookupsAtOnce keeps a fleet from flooding the resolver.
+	// lookupsAtOnce keeps a large installation from flooding the DNS resolver.
 	lookupsAtOnce = 32
-	// headStart is how long the first round waits for all names. Later answers cost more rounds.
+	// headStart is how long the first round of a sync waits for all DNS lookups. Later results cost extra rounds.
 	headStart = 20 * time.Millisecond
 )
 
-// lookups finds the addresses of servers, for HAProxy takes no names here. It works in the background, so a name that gets no answer
-// delays only its own backend.
+// lookups resolves host names, because HAProxy takes only IP addresses here. It runs in the background, so a slow lookup delays only
+// its own backend.
 type lookups struct {
 	hosts map[string]*lookup
 	stop  func()
@@ -32,7 +32,7 @@ type lookup struct {
 	err   error
 }
 
-// lookUp asks for each host once, in the order of the servers.
+// lookUp starts one background DNS lookup for each distinct host, in the order of servers.
 func lookUp(ctx context.Context, servers []publish.Server) *lookups {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
@@ -63,7 +63,7 @@ func lookUp(ctx context.Context, servers []publish.Server) *lookups {
 	return l
 }
 
-// answered says whether addresses would return without waiting.
+// answered reports whether the DNS lookups of all these servers have finished.
 func (l *lookups) answered(servers []publish.Server) bool {
 	for _, s := range servers {
 		select {
@@ -75,7 +75,8 @@ func (l *lookups) answered(servers []publish.Server) bool {
 	return true
 }
 
-// addresses returns one for each server. Of several addresses of a server, the one that HAProxy has already stays.
+// addresses returns one IP address and port for each server. If a host has several addresses, it prefers the one that HAProxy already
+// uses.
 func (l *lookups) addresses(servers []publish.Server, slots []slot) (addresses []netip.AddrPort, err error) {
 	for _, s := range servers {
 		one := l.hosts[s.Host]

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/wire"
 )
 
-// slot is a server line of a backend. Which server it stands for is set while HAProxy runs.
+// slot is a "server" line of an HAProxy backend. Its address is set at runtime.
 type slot struct {
 	name      string
 	address   netip.AddrPort
@@ -20,7 +20,7 @@ type slot struct {
 	unchanged time.Duration // since it was opened or closed, in whole seconds of HAProxy's clock
 }
 
-// state is a backend as HAProxy has it.
+// state is a backend's current servers and epoch, as read from HAProxy.
 type state struct {
 	slots []slot
 	hold  *slot  // the backup line that keeps clients waiting while no slot takes them; nil without one
@@ -28,37 +28,38 @@ type state struct {
 }
 
 const (
-	// holdName is the name of the hold line.
+	// holdName is the name of the hold server: a backup server where nothing listens, so that clients wait.
 	holdName = "hold"
-	// epochBase and the epoch are the maxconn of the hold line: a number that followers can leave for each other, too high to limit anything.
+	// epochBase plus the epoch is stored as the hold server's maxconn, where other followers read it. It is too high to limit anything.
 	epochBase = 1_000_000
-	// linger is how long the hold line stays open at least.
+	// linger is the least time that the hold server stays enabled.
 	linger = time.Second
 )
 
-// waits says whether the hold line is open: clients that no slot takes wait there.
+// waits reports whether the hold server is enabled, so that clients wait if no slot accepts them.
 func (s state) waits() bool { return s.hold != nil && !s.hold.maint }
 
-// weightless says whether a slot has the weight 0. That is a hold while the hold line is open, and a person's setting otherwise.
+// weightless reports whether a slot has weight 0. That is a hold if the hold server is enabled, and an operator's setting otherwise.
 func (s state) weightless() bool {
 	return slices.ContainsFunc(s.slots, func(s slot) bool { return s.weight == 0 })
 }
 
+// holding reports whether the backend is holding clients for a switchover.
 func (s state) holding() bool { return s.waits() && s.weightless() }
 
-// abandoned says whether a hold is older than any follower lets it become.
+// abandoned reports whether a hold has lasted longer than wire.HoldLimit, so that no follower still owns it.
 func (s state) abandoned() bool { return s.holding() && s.hold.unchanged > wire.HoldLimit }
 
-// backend is one of HAProxy's, and who belongs there, best first.
+// backend is the desired state of an HAProxy backend: the servers that it should have, best first.
 type backend struct {
 	name    string
 	writes  bool
 	epoch   uint64
 	servers []netip.AddrPort
-	changed bool // by this visit
+	changed bool // by this sync
 }
 
-// outdated returns an error when another follower has brought the product's writer to a later epoch.
+// outdated returns an error if another follower has already written a later epoch to the product's writer backend.
 func (b backend) outdated(writer state) error {
 	if writer.epoch <= b.epoch {
 		return nil
@@ -67,7 +68,8 @@ func (b backend) outdated(writer state) error {
 		"if the watchers were founded anew, reload HAProxy", b.name, writer.epoch, b.epoch)
 }
 
-// place finds the slot of each server, -1 for none: of several with its address one that is in use. What is nobody's slot is free.
+// place returns the index of each desired server's slot (-1 for none), and the unused slots. If several slots have a server's
+// address, it prefers an enabled one.
 func (b backend) place(slots []slot) (of []int, free []int) {
 	for _, server := range b.servers {
 		i := slices.IndexFunc(slots, func(s slot) bool { return s.address == server && b.right(s) })
@@ -84,12 +86,14 @@ func (b backend) place(slots []slot) (of []int, free []int) {
 	return of, free
 }
 
-// right says whether a slot with a wanted server does what it is there for. A reader that a person drains stays so.
+// right reports whether a desired server's slot needs no change of state. A reader that an operator drains counts as enabled.
 func (b backend) right(s slot) bool { return !s.maint && !(b.writes && s.drain) }
 
-// next is what to tell HAProxy now; then all is read again. A server that is out loses its sessions too, for a client may keep
-// one for hours. While one that must not write has any, no other is opened, unless waited: the sessions that are left then are
-// those whose client has gone and whose server does not answer. HAProxy does not end them when it is told to, and nobody writes there.
+// next returns the next HAProxy commands towards the desired state; the caller then reads the state again.
+//
+// A removed server also loses its sessions, because a client may keep one for hours. While an old writer has sessions, no new one is
+// enabled, unless waited is set. The remaining sessions then have no client and an unresponsive server: HAProxy does not shut them down on
+// request, and nobody writes through them.
 func (b backend) next(now state, waited bool) (commands []string) {
 	slots := now.slots
 	of, free := b.place(slots)
@@ -130,8 +134,8 @@ func (b backend) next(now state, waited bool) (commands []string) {
 	return commands
 }
 
-// tendHoldLine notes the epoch, and has the hold line open while one writer is closed for another. It stays open a little longer: a second
-// follower's late "maint" then makes clients wait, and refuses none.
+// tendHoldLine returns the commands that store the epoch and keep the hold server enabled while the writer changes. It stays enabled
+// a little longer, so that a second follower's late "maint" makes clients wait instead of refusing them.
 func (b backend) tendHoldLine(now state, closing bool) (commands []string) {
 	if now.epoch < b.epoch {
 		commands = append(commands, fmt.Sprintf("set maxconn server %s/%s %d", b.name, holdName, epochBase+b.epoch))
@@ -148,15 +152,15 @@ func (b backend) tendHoldLine(now state, closing bool) (commands []string) {
 	return commands
 }
 
-// beginHold keeps new clients from the writer's line. The hold line is opened first, so nobody is refused.
+// beginHold returns the commands that keep new clients from the writer. They enable the hold server first, so no client is refused.
 func (b backend) beginHold(now state, writer slot) (commands []string) {
-	if now.waits() && !now.holding() && now.hold.unchanged > 2*linger { // no visit has closed it, and its age must be that of this hold
+	if now.waits() && !now.holding() && now.hold.unchanged > 2*linger { // no sync has disabled it, and its age must be that of this hold
 		commands = append(commands, b.set(*now.hold, "state maint"))
 	}
 	return append(commands, b.set(*now.hold, "state ready"), b.set(writer, "weight 0%"))
 }
 
-// endHold lets clients in again.
+// endHold returns the commands that restore the weight of each held slot.
 func (b backend) endHold(now state) (commands []string) {
 	for _, s := range now.slots {
 		if s.weight == 0 {
@@ -166,7 +170,7 @@ func (b backend) endHold(now state) (commands []string) {
 	return commands
 }
 
-// restoreWeight sets the weight that a line had, or that of haproxy.cfg if it was seen only during the hold.
+// restoreWeight returns the command that sets the slot's earlier weight, or that of haproxy.cfg if it was read only during the hold.
 func (b backend) restoreWeight(s slot) string {
 	if s.weight == 0 {
 		return b.set(s, "weight 100%")
@@ -174,10 +178,10 @@ func (b backend) restoreWeight(s slot) string {
 	return b.set(s, fmt.Sprint("weight ", s.weight))
 }
 
-// settled says whether the backend is as it should be, or as near to it as its slots allow.
+// settled reports whether the backend has the desired servers, as far as its slots allow, and no expired hold.
 func (b backend) settled(now state) bool { return b.inPlace(now.slots) && !now.abandoned() }
 
-// inPlace says whether the slots have the right servers.
+// inPlace reports whether the desired servers, and no others, are enabled, as far as the number of slots allows.
 func (b backend) inPlace(slots []slot) bool {
 	of, free := b.place(slots)
 	for _, i := range of {
@@ -192,7 +196,7 @@ func (b backend) set(s slot, what string) string {
 	return fmt.Sprintf("set server %s/%s %s", b.name, s.name, what)
 }
 
-// room returns an error when the backend has fewer slots than servers. Those that are first in the config have got them.
+// room returns an error if the backend has fewer slots than desired servers. The first servers of the config get the slots.
 func (b backend) room(slots []slot) error {
 	if len(slots) >= len(b.servers) {
 		return nil
@@ -205,7 +209,7 @@ func (b backend) room(slots []slot) error {
 		b.name, len(slots), len(b.servers), line)
 }
 
-// differences says for people what will be another.
+// differences describes the pending changes for the log and for dry runs, one line each.
 func (b backend) differences(now state) (changes []string) {
 	slots := now.slots
 	if now.abandoned() {

@@ -24,19 +24,19 @@ const (
 )
 
 const (
-	// answerTimeout bounds each call, in addition to the context.
+	// answerTimeout limits each call to HAProxy, in addition to the context.
 	answerTimeout = 5 * time.Second
-	// maxAnswer bounds what is read of an answer, in bytes.
+	// maxAnswer limits how much of a response is read.
 	maxAnswer = 16 << 20
-	// maxLine bounds a line of commands, in bytes. It must fit into HAProxy's buffer, which has 16 kB by default.
+	// maxLine limits a line of commands. It must fit into HAProxy's buffer, which has 16 kB by default.
 	maxLine = 4000
-	// fewBackends are asked for by name. For more, one list of all is cheaper.
+	// fewBackends is the most backends that are queried by name. For more, one listing of all is cheaper.
 	fewBackends = 32
-	// readings is how often backends are read while somebody else changes them.
+	// readings limits how often a read is repeated because of concurrent changes.
 	readings = 10
 )
 
-// run sends commands, one after the other, and returns what HAProxy says to them.
+// run sends commands to HAProxy's runtime API in order, and returns the joined responses.
 func (c *Config) run(ctx context.Context, commands []string) (answers string, err error) {
 	for len(commands) > 0 {
 		n, size := 1, len(commands[0])
@@ -52,8 +52,8 @@ func (c *Config) run(ctx context.Context, commands []string) (answers string, er
 	return strings.TrimSpace(answers), nil
 }
 
-// send uses one connection for one line. The end of ctx does not end the wait for an answer: commands that were sent must have had their
-// effect before a later visit reads the state.
+// send sends one line of commands on a new connection. Canceling ctx does not end the wait for the response: sent commands must have taken
+// effect before a later sync reads the state.
 func (c *Config) send(ctx context.Context, line string) (answer string, err error) {
 	network := "tcp"
 	if _, _, err := net.SplitHostPort(c.Socket); err != nil {
@@ -80,10 +80,10 @@ func (c *Config) send(ctx context.Context, line string) (answer string, err erro
 	return string(text), err
 }
 
-// errMoved means that the two tables of one reading do not belong together.
+// errMoved means that a server changed between "show servers state" and "show stat", so the two tables are inconsistent.
 var errMoved = errors.New("another follower or a person changes its servers at the same time")
 
-// read returns backends as HAProxy has them, by name. One that it lacks has no slots.
+// read returns the current state of the backends, by name. A backend that HAProxy lacks has no slots.
 func (c *Config) read(ctx context.Context, backends ...string) (states map[string]state, err error) {
 	for range readings {
 		if states, err = c.readOnce(ctx, backends); !errors.Is(err, errMoved) {
@@ -129,7 +129,7 @@ func (c *Config) readOnce(ctx context.Context, backends []string) (map[string]st
 	return combine(servers, statistics)
 }
 
-// row is a line of one of HAProxy's tables. Columns are found by name, for versions differ in what they add.
+// row is a row of an HAProxy status table. Columns are looked up by name, because they differ between versions.
 type row struct{ columns, fields []string }
 
 func (r row) text(column string) string {
@@ -139,7 +139,7 @@ func (r row) text(column string) string {
 	return ""
 }
 
-// parseServers reads answers to "show servers state".
+// parseServers parses the output of "show servers state".
 func parseServers(answers string) (rows []row) {
 	var columns []string
 	for line := range strings.Lines(answers) {
@@ -153,7 +153,7 @@ func parseServers(answers string) (rows []row) {
 	return rows
 }
 
-// parseStatistics reads answers to "show stat". The rows are by "backend/server".
+// parseStatistics parses the output of "show stat". The keys are "backend/server".
 func parseStatistics(answers string) (map[string]row, error) {
 	reader := csv.NewReader(strings.NewReader(strings.TrimPrefix(answers, "# ")))
 	reader.FieldsPerRecord = -1
@@ -169,7 +169,7 @@ func parseStatistics(answers string) (map[string]row, error) {
 	return rows, nil
 }
 
-// combine makes the backends' states from both tables.
+// combine builds each backend's state from the output of "show servers state" and "show stat".
 func combine(servers []row, statistics map[string]row) (map[string]state, error) {
 	states := map[string]state{}
 	for _, r := range servers {

@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// grace is how long the sessions of an old writer may take to end before the new one is opened.
+	// grace is how long the old writer's sessions may take to end before the new writer is enabled.
 	grace = time.Second
 	// timeout is how long HAProxy may take for one backend.
 	timeout = 3 * time.Second
-	// patience is how long Move goes on, after its quick rounds.
+	// patience is how long Move keeps trying after its quick rounds.
 	patience = 50 * time.Millisecond
-	// quickRounds follow each other without a pause. They are enough to close a writer, open the next, and see that it is so.
+	// quickRounds is how many rounds run without a pause: enough to disable a writer, enable the next, and verify the result.
 	quickRounds = 4
 )
 
-// task is to bring one backend to its servers.
+// task tracks the update of one backend during a sync.
 type task struct {
 	backend
 	product   string
@@ -36,9 +36,9 @@ type task struct {
 	err     error
 }
 
-// visit brings the backends of the products to d, all in the same rounds and over one connection at a time. A round reads the backends
-// that are not done and sends their commands. What those answer is for people: the next round shows what they did. A hurried visit
-// leaves alone what is not done within patience.
+// visit updates the products' backends to d in shared rounds, over one connection at a time. Each round reads the unfinished
+// backends and sends their commands. HAProxy's responses are only quoted in errors: the next round verifies the effect. If hurried is set,
+// it gives up on unfinished backends after moveTimeout.
 func (c *Config) visit(ctx context.Context, d *publish.Document, products []string, dry, hurried bool) (changes []string, err error) {
 	tasks := c.tasks(d, products)
 	var servers []publish.Server
@@ -75,12 +75,12 @@ func (c *Config) visit(ctx context.Context, d *publish.Document, products []stri
 	return changes, errors.Join(errs...)
 }
 
-// glance is the pause between two looks. It grows with the time that a wait has taken.
+// glance returns the pause before the next poll of HAProxy. It grows with the time since began, up to 50 ms.
 func glance(began time.Time) time.Duration {
 	return min(time.Millisecond+time.Since(began)/20, 50*time.Millisecond)
 }
 
-// tasks has the writers first. A product without readers is read from its writer.
+// tasks returns one task for each backend of the products, writers first. A product without readers is read from its writer.
 func (c *Config) tasks(d *publish.Document, products []string) []*task {
 	var writing, reading []*task
 	for _, product := range products {
@@ -109,7 +109,7 @@ func (c *Config) tasks(d *publish.Document, products []string) []*task {
 	return append(writing, reading...)
 }
 
-// round takes each task one step further. It is given HAProxy's answers to the round before, and returns those to its own commands.
+// round reads the tasks' backends and sends each task's next commands. before is HAProxy's response in the previous round.
 func (c *Config) round(ctx context.Context, tasks []*task, names *lookups, dry bool, before string) (answers string, err error) {
 	var backends, commands []string
 	for _, t := range tasks {
@@ -132,7 +132,7 @@ func (c *Config) round(ctx context.Context, tasks []*task, names *lookups, dry b
 	return c.run(ctx, commands)
 }
 
-// step returns the task's next commands, and whether they are its last.
+// step returns the task's next HAProxy commands, and whether they are its last.
 func (t *task) step(now state, names *lookups, dry bool, answers string) (commands []string, done bool, err error) {
 	if len(now.slots) == 0 {
 		return nil, true, errNoBackend(t.name)

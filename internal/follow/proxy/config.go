@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/socket"
 )
 
-// Config is one item of proxies in follow.yaml.
+// Config is one entry of "proxies" in follow.yaml: a product and the addresses to listen on.
 type Config struct {
 	// Product is whose servers it leads to. It may be empty while only one is published.
 	Product string `yaml:"product"`
@@ -25,7 +25,7 @@ type Config struct {
 	Wait time.Duration `yaml:"wait"`
 }
 
-// Parse reads a proxy as the command line has it, [PRODUCT=]HOST:PORT or [PRODUCT=]/PATH.
+// Parse parses the value of the flag --proxy: [PRODUCT=]HOST:PORT or [PRODUCT=]/PATH.
 func Parse(text string) (Config, error) {
 	product, addr, named := strings.Cut(text, "=")
 	if !named || filepath.IsAbs(text) {
@@ -42,7 +42,7 @@ func Parse(text string) (Config, error) {
 	return c, nil
 }
 
-// Check says which key is wrong, and why; both are empty when all is well.
+// Check validates c. It returns the invalid key and the reason, or two empty strings.
 func (c Config) Check() (key, why string) {
 	if c.Writer == "" && c.Readers == "" {
 		return "writer", "is missing, and readers too: name a port to listen on, such as 127.0.0.1:3306"
@@ -65,14 +65,14 @@ func (c Config) Check() (key, why string) {
 	return "", ""
 }
 
-// isAddress asks for a host, so that nobody opens a port to the world by leaving it out.
+// isAddress reports whether addr is HOST:PORT. The host is required, so that omitting it cannot open the port on all interfaces.
 func isAddress(addr string) bool {
 	host, port, err := net.SplitHostPort(addr)
 	number, portErr := strconv.ParseUint(port, 10, 16)
 	return err == nil && host != "" && portErr == nil && number > 0
 }
 
-// port is an address to listen on, and what comes in there.
+// port is a listen address, TCP or Unix socket, and whether it is for writes or reads.
 type port struct {
 	addr    string
 	purpose purpose
@@ -84,7 +84,7 @@ func (c Config) ports() []port {
 	return slices.DeleteFunc([]port{{c.Writer, writes}, {c.Readers, reads}}, func(p port) bool { return p.addr == "" })
 }
 
-// Ports are the addresses that it listens on.
+// Ports returns the configured listen addresses, the writer's first.
 func (c Config) Ports() []string {
 	var out []string
 	for _, p := range c.ports() {
@@ -93,5 +93,5 @@ func (c Config) Ports() []string {
 	return out
 }
 
-// Name tells it from other proxies and from targets, in logs and in reports to the watchers.
+// Name identifies the proxy in logs and in reports to the watchers.
 func (c Config) Name() string { return "proxy " + c.Ports()[0] }

@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// dialLimit makes us ask again before the kernel does: its second try comes after a second, its fourth after seven.
+	// dialLimit makes the proxy redial sooner than the kernel resends: its second SYN comes after a second, its fourth after seven.
 	dialLimit = 2 * time.Second
-	// nextAfter is how long one of several servers may take to greet.
+	// nextAfter is how long a server may take to send its greeting if there are others to try.
 	nextAfter = time.Second
 	retryMin  = 20 * time.Millisecond
 	retryMax  = 500 * time.Millisecond
-	// refuseLimit is for a client that does not take the reason why it gets no server.
+	// refuseLimit limits the write of an error packet to a client that does not read.
 	refuseLimit = time.Second
 )
 
-// serve finds a server for a client and joins them.
+// serve connects a new client to a server and starts its session, or sends it an error after Config.Wait.
 func (d *listener) serve(client net.Conn) {
 	begin := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), d.p.cfg.Wait)
@@ -54,8 +54,8 @@ func (d *listener) serve(client net.Conn) {
 	d.queue.leave(how, time.Since(begin))
 }
 
-// attend watches a client that has nothing to say yet: when it leaves, or speaks first, which no client of MySQL does,
-// the search for a server ends. The returned function ends the watch and says whether the client is still there.
+// attend calls giveUp if a waiting client disconnects, or sends data before the greeting, which no MySQL client does. The returned
+// function ends the watch and reports whether the client is still connected.
 func attend(client net.Conn, giveUp func()) (present func() bool) {
 	left := make(chan bool, 1)
 	go func() {
@@ -76,8 +76,8 @@ func attend(client net.Conn, giveUp func()) (present func() bool) {
 	}
 }
 
-// connect tries the servers of the present route until one greets or ctx ends. The session that it returns is known to
-// the listener, so that it is cut when the route changes. If a server greeted with an error, this is the greeting.
+// connect tries the servers of the current route until one sends a greeting or ctx ends. The returned session is registered, so a route
+// change cuts it. If a server greeted with an error packet, that packet is returned with the error.
 func (d *listener) connect(ctx context.Context) (*session, *net.TCPConn, []byte, error) {
 	pause := retryMin
 	var reason error
@@ -110,13 +110,13 @@ func (d *listener) connect(ctx context.Context) (*session, *net.TCPConn, []byte,
 }
 
 var (
-	// errOver says that the route was replaced.
+	// errOver means that the route was replaced while a connection was being made.
 	errOver   = errors.New("the config changed meanwhile")
 	errClosed = errors.New("the proxy is being stopped")
 )
 
-// round tries each server of a route once, and pauses when none can be reached. Others that wait have their turn after
-// that, so that a server that comes back is not overrun.
+// round tries each server of a route once, and sleeps for pause if none is reachable. It keeps its dial slot meanwhile, so that
+// waiting clients do not overrun a server that comes back.
 func (d *listener) round(ctx context.Context, r route, over <-chan struct{}, pause time.Duration) (*session, *net.TCPConn, []byte, error) {
 	select {
 	case d.slots <- struct{}{}:

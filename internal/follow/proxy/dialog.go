@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// dialog follows a connection by the frames of its packets, the kind of each command and the server's status flags, to know where a
-// transaction ends. It changes no byte. At anything that it does not expect it gives up for good. Its members are part of a Handover.
+// dialog follows the MySQL protocol on one connection (packets, commands, status flags) to know where transactions end. It
+// changes no byte, and gives up permanently at anything unexpected. Its fields are serialized in a Handover.
 type dialog struct {
 	Client, Server framer
 	Greeted        bool
@@ -29,14 +29,14 @@ type dialog struct {
 	Cursors   []statementID // those whose cursor has rows left
 }
 
-// statementID names a prepared statement.
+// statementID is the server's ID of a prepared statement.
 type statementID uint32
 
 func without(ids []statementID, id statementID) []statementID {
 	return slices.DeleteFunc(ids, func(other statementID) bool { return other == id })
 }
 
-// position is where a connection is in its work.
+// position says whether a connection is in a command, in a transaction, or between transactions.
 type position int
 
 const (
@@ -46,7 +46,7 @@ const (
 	inCommand
 )
 
-// answer is what the server sends next for a command.
+// answer is the part of a MySQL response that the server sends next.
 type answer int
 
 const (
@@ -89,7 +89,7 @@ const (
 	errorDeadlock = 1213
 	// errorReadOnly is ER_OPTION_PREVENTS_STATEMENT, and errorInterrupted is ER_QUERY_INTERRUPTED.
 	errorReadOnly, errorInterrupted = 1290, 1317
-	// mostAwaited bounds the memory for a client that sends commands and takes no answers.
+	// mostAwaited limits the memory for a client that pipelines commands and reads no responses.
 	mostAwaited = 1024
 )
 
@@ -105,10 +105,10 @@ func (d *dialog) position() position {
 	return d.Rest
 }
 
-// idle says whether every command is known to have its whole answer.
+// idle reports whether every command is known to have received its complete response.
 func (d *dialog) idle() bool { return d.expectsCommand() && len(d.Awaited) == 0 && d.Server.between() }
 
-// expectsCommand says whether the client's next byte is known to begin a command.
+// expectsCommand reports whether the client's next byte is known to begin a command.
 func (d *dialog) expectsCommand() bool {
 	return !d.Opaque && d.Introduced && d.Client.between() && !d.Uploading && !d.loggingIn()
 }
@@ -129,7 +129,7 @@ func (d *dialog) fromServer(b []byte) {
 	}
 }
 
-// request notes a message of the client, and says whether the dialog can still be followed.
+// request updates the state for a client message. It returns false if the protocol can no longer be tracked.
 func (d *dialog) request(m message) bool {
 	switch {
 	case !d.Introduced:
@@ -161,7 +161,7 @@ func (d *dialog) request(m message) bool {
 	return true
 }
 
-// intend notes what a command says about the client's work.
+// intend records what a command implies for table locks, procedure calls and prepared statements.
 func (d *dialog) intend(command byte, arguments []byte) {
 	d.Prelude = !slices.Contains([]byte{comQuery, comStmtExecute, comStmtClose}, command)
 	d.Partial = false
@@ -179,7 +179,7 @@ func (d *dialog) intend(command byte, arguments []byte) {
 	}
 }
 
-// use notes a command for a prepared statement. Its answer tells whether the cursor is still open.
+// use records a command on a prepared statement. The response will show whether its cursor is still open.
 func (d *dialog) use(command byte, id statementID) {
 	d.Statement, d.Cursors = id, without(d.Cursors, id)
 	if d.Partial = command == comStmtExecute && slices.Contains(d.Calls, id); command == comStmtClose {
@@ -187,19 +187,20 @@ func (d *dialog) use(command byte, id statementID) {
 	}
 }
 
-// isCheck says whether the bytes begin a command with which a pool checks a connection that is borrowed.
+// isCheck reports whether b begins a command with which a pool checks a borrowed connection: ping, reset or change user.
 func isCheck(b []byte) bool {
 	return len(b) > packetHead && slices.Contains([]byte{comPing, comResetConnection, comChangeUser}, b[packetHead])
 }
 
-// refusedByClosing says whether the server's bytes are the error with which a master that becomes read-only ends a statement that
-// may be repeated: one outside a transaction, of which no part was done.
+// refusedByClosing reports whether b is the error of a master that is becoming read-only, for a statement that is safe to retry: one
+// outside a transaction, of which no part was committed.
 func (d *dialog) refusedByClosing(b []byte) bool {
 	number, whole := uint16At(b, packetHead+1)
 	return whole && b[packetHead] == errorPacket && (number == errorReadOnly || number == errorInterrupted) &&
 		!d.Partial && !d.Opaque && d.Server.between() && d.Rest != inTransaction && !d.Locked
 }
 
+// introduce reads the client's capability flags. It returns false if they prevent tracking, as TLS and compression do.
 func (d *dialog) introduce(m message) bool {
 	if !d.Greeted || len(m.start) < 4 {
 		return false
@@ -209,7 +210,7 @@ func (d *dialog) introduce(m message) bool {
 	return can&clientProtocol41 != 0 && can&(clientSSL|clientCompress|clientZstd|clientOptionalMetadata) == 0
 }
 
-// reply notes a message of the server, and says whether the dialog can still be followed.
+// reply updates the state for a server message. It returns false if the protocol can no longer be tracked.
 func (d *dialog) reply(m message) bool {
 	if len(m.start) == 0 {
 		return false
@@ -244,6 +245,7 @@ func (d *dialog) reply(m message) bool {
 	return true
 }
 
+// beginResult handles the first message of a command's result. It returns false if the protocol can no longer be tracked.
 func (d *dialog) beginResult(m message) bool {
 	switch {
 	case m.start[0] == okPacket:
@@ -259,7 +261,7 @@ func (d *dialog) beginResult(m message) bool {
 	return true
 }
 
-// endList takes the EOF packet behind columns or rows. With clientDeprecateEOF it has the form of an OK packet.
+// endList handles the EOF packet after columns or rows. With clientDeprecateEOF it has the form of an OK packet.
 func (d *dialog) endList(m message) bool {
 	if d.WithoutEOF {
 		return d.ended(statusOfOK(m.start))
@@ -272,6 +274,7 @@ func (d *dialog) endList(m message) bool {
 	return d.ended(status, ok)
 }
 
+// beginDefinitions handles the response to COM_STMT_PREPARE: it counts the parameter and column definitions that follow.
 func (d *dialog) beginDefinitions(m message) bool {
 	d.Awaited[0], d.Skip = definitions, 0
 	for _, at := range []int{5, 7} { // the numbers of columns and of parameters
@@ -292,7 +295,7 @@ func (d *dialog) beginDefinitions(m message) bool {
 	return true
 }
 
-// ended takes the status flags at the end of a result, and passes ok on.
+// ended updates the transaction state from the status flags at the end of a result. It returns ok unchanged.
 func (d *dialog) ended(status uint16, ok bool) bool {
 	if d.Rest = betweenWork; status&statusInTransaction != 0 {
 		d.Rest = inTransaction
@@ -313,8 +316,8 @@ func (d *dialog) ended(status uint16, ok bool) bool {
 	return ok
 }
 
-// failed takes an error packet, which has no status flags. The statement may have begun a transaction: a procedure can, and every
-// statement with autocommit=0.
+// failed handles an error packet, which has no status flags. The statement may have begun a transaction: a procedure can, and so does
+// every statement with autocommit=0.
 func (d *dialog) failed(m message) {
 	if number, _ := uint16At(m.start, 1); d.Rest != inTransaction || number == errorDeadlock {
 		d.Rest = unknown

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// gate sees the bytes of one session before they are passed on, and finds a good moment to end it.
+// gate inspects the bytes of one session before they are forwarded, and picks a safe moment to close the session during a drain.
 //
-// Outside a transaction the end is a plain close, as in a crash. Pools take only that for a reason to connect again, and
-// WordPress repeats a statement only after error 2006, which a client library makes of it and no server may send. Within a
-// transaction the end is an error, for a statement must not be repeated without those before it.
+// Outside a transaction it closes without an error packet, as in a crash. Pools reconnect only after that, and WordPress retries a
+// statement only after error 2006, which the client library generates and no server may send. Inside a transaction it sends an error,
+// because a statement must not be retried without those before it.
 type gate struct {
 	mu      sync.Mutex
 	dialog  dialog
@@ -21,19 +21,19 @@ type gate struct {
 	over    bool // the moment has come
 }
 
-// traffic is what can be seen of every session.
+// traffic is the timing and volume of a session's bytes, which are visible even under TLS or compression.
 type traffic struct {
 	Asked, Spoke time.Time // when the client's bytes passed last, and when any did
 	Answered     int       // the server's bytes since Asked
 }
 
-// seemsAnswered says that no statement runs, as far as the traffic shows. A result that streams pauses only after a full buffer, and is
-// taken to be over after a longer pause than this.
+// seemsAnswered guesses from the traffic that no statement is running. A streaming result pauses only after a full buffer, and counts as
+// complete after a silence of pause.
 func (t traffic) seemsAnswered(now time.Time, pause time.Duration) bool {
 	return t.Answered > 0 && (t.Answered < netBuffer || now.Sub(t.Spoke) >= pause)
 }
 
-// tooShortForStatement says that the bytes are TLS records with room for a command like COM_STMT_CLOSE at most, which has no answer.
+// tooShortForStatement reports whether b is TLS records that can hold at most a command like COM_STMT_CLOSE, which has no response.
 func tooShortForStatement(b []byte) bool {
 	const applicationData, head, longest = "\x17\x03\x03\x00", 5, 26 // 9 bytes, as TLS 1.3 encrypts them
 	for len(b) > head && bytes.HasPrefix(b, []byte(applicationData)) && b[head-1] <= longest {
@@ -42,7 +42,7 @@ func tooShortForStatement(b []byte) bool {
 	return len(b) == 0
 }
 
-// moment is when a gate ends its session. Each includes those before it.
+// moment says when a drain may close a session. Each value includes the cases of those before it.
 type moment int
 
 const (
@@ -53,20 +53,20 @@ const (
 	afterAnswer        // the statement has ended. A transaction waits in the proxy instead
 )
 
-// verdict is what becomes of some bytes.
+// verdict says what to do with bytes that the gate has inspected: forward them, hold them back, or close the session.
 type verdict int
 
 const (
 	pass     verdict = iota
 	passLast         // then the session ends
-	wait             // they are to be offered again after open
+	wait             // they are retried when the drain is canceled
 	end              // the session ends without them
 )
 
 const (
 	// shortSilence is longer than most applications take between two statements.
 	shortSilence = 25 * time.Millisecond
-	// silenceAfterPrelude is for a connection that was just borrowed.
+	// silenceAfterPrelude is the idle time required of a connection that was just borrowed from its pool.
 	silenceAfterPrelude = 250 * time.Millisecond
 	// quietFor is longer than most pauses within a transaction.
 	quietFor = time.Second
@@ -76,6 +76,7 @@ const (
 	netBuffer = 8 << 10
 )
 
+// fromClient inspects bytes from the client, and decides whether to forward them, hold them back or close the session.
 func (g *gate) fromClient(b []byte, now time.Time) verdict {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -97,6 +98,7 @@ func (g *gate) fromClient(b []byte, now time.Time) verdict {
 	return pass
 }
 
+// fromServer inspects bytes from the server, and decides whether to forward them and whether to close the session.
 func (g *gate) fromServer(b []byte, now time.Time) verdict {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -116,14 +118,15 @@ func (g *gate) fromServer(b []byte, now time.Time) verdict {
 	return pass
 }
 
-// wantsPassword says whether the server's latest bytes ask for the password itself.
+// wantsPassword reports whether the server's latest message asks for the cleartext password (full authentication).
 func (g *gate) wantsPassword() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.dialog.WantsPassword
 }
 
-// endAt has the gate end the session at the next such moment. It says whether that is now: the caller cuts the session then.
+// endAt schedules the session's close for the next moment that when allows. If that is now, it returns true and the caller cuts the
+// session.
 func (g *gate) endAt(when moment, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -135,7 +138,7 @@ func (g *gate) endAt(when moment, now time.Time) bool {
 	return g.over
 }
 
-// due says whether the moment has come.
+// due reports whether the session may be closed now under g.when. The caller holds g.mu.
 func (g *gate) due(now time.Time) bool {
 	silent := now.Sub(g.traffic.Spoke)
 	switch at := g.dialog.position(); {
@@ -156,14 +159,15 @@ func (g *gate) open() {
 	g.when, g.waiting = never, false
 }
 
-// unusedFor says whether the session is known to be between work, and has been silent for so long.
+// unusedFor reports whether the session is known to be outside a transaction, and has had no traffic for the given time.
 func (g *gate) unusedFor(silence time.Duration, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.dialog.position() == betweenWork && now.Sub(g.traffic.Spoke) >= silence
 }
 
-// finished says whether the work that the session had at some time is over. Where that cannot be seen, a long silence shows it.
+// finished reports whether the statement or transaction that was open at the time of has ended. If the protocol cannot be tracked, a
+// long silence counts as the end.
 func (g *gate) finished(of, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -173,7 +177,7 @@ func (g *gate) finished(of, now time.Time) bool {
 	return g.traffic.Answered > 0 && now.Sub(g.traffic.Spoke) >= longSilence
 }
 
-// running is for how long a statement has run, or seems to have; 0 if none does.
+// running returns how long the current statement has run, or appears to have. It returns 0 if none is running.
 func (g *gate) running(now time.Time) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -183,8 +187,8 @@ func (g *gate) running(now time.Time) time.Duration {
 	return 0
 }
 
-// farewell is the last that a client is sent when a drain ends its session within a transaction: the answer to its next command, so that
-// it knows that this had no effect. A procedure that is cut gets an error too, for it must not be repeated.
+// farewell returns the error packet for a session that a drain closes inside a transaction, or nil. It answers the client's next
+// command, so the client knows that this had no effect. An interrupted procedure gets an error too, because it must not be retried.
 func (g *gate) farewell() []byte {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// greetingOf connects to a server and returns the start of its greeting. One of several has less time. When the server
-// greets with an error, such as too many connections, it returns both.
+// greetingOf connects to a MySQL server and returns the start of its greeting. If several is set, the timeout is shorter. If the server
+// greets with an error, such as too many connections, it returns both the packet and an error.
 func (d *listener) greetingOf(ctx context.Context, addr string, several bool) (*net.TCPConn, []byte, error) {
 	if several {
 		limited, cancel := context.WithTimeout(ctx, nextAfter)
@@ -45,10 +45,10 @@ func (d *listener) greetingOf(ctx context.Context, addr string, several bool) (*
 	return server, greeting[:n], nil
 }
 
-// alive finds a machine that vanished in half a minute.
+// alive is the TCP keepalive for server connections. It detects a vanished host in half a minute.
 var alive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
 
-// plain leaves out what an error of package net repeats.
+// plain strips the net.OpError around err, which only repeats the operation and the addresses.
 func plain(err error) error {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Err
@@ -56,8 +56,8 @@ func plain(err error) error {
 	return err
 }
 
-// refuse tells a client why it gets no server, as a server would: in place of the greeting. packet is the answer of a
-// server that refused, if there was one.
+// refuse sends the client an error packet in place of the greeting, as MySQL would, and closes the connection. packet is a server's
+// own error packet to forward, if there is one.
 func refuse(client net.Conn, packet []byte, reason error, waited time.Duration) {
 	if len(packet) == 0 {
 		packet = errorOf(0, fmt.Sprintf("failoverd: %s (waited %s)", reason, waited.Round(100*time.Millisecond)))

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/socket"
 )
 
-// Handover is what the proxies of a process leave to those of the next: ports, waiting clients and sessions, all of them open.
+// Handover is the open ports, waiting clients and sessions that the proxies pass to the next process in a restart.
 type Handover struct {
 	// Format changes with the meaning of any member. A process closes what it gets in another format.
 	Format int
@@ -21,9 +21,10 @@ type Handover struct {
 
 const handoverFormat = 1
 
-// fileIndex is a place in Handover.files.
+// fileIndex is an index into Handover.files.
 type fileIndex int
 
+// portState is one listening port and its connections in a Handover.
 type portState struct {
 	Socket   fileIndex
 	Epoch    uint64 // with Writer, of the route by which the sessions were made
@@ -32,6 +33,7 @@ type portState struct {
 	Sessions []sessionState
 }
 
+// sessionState is one proxied connection in a Handover.
 type sessionState struct {
 	Client, Server fileIndex
 	Addr           string
@@ -42,16 +44,17 @@ type sessionState struct {
 	Unsent         unsent
 }
 
-// NewHandover returns an empty one.
+// NewHandover returns an empty Handover in the current format.
 func NewHandover() *Handover { return &Handover{Format: handoverFormat, Ports: map[string]portState{}} }
 
-// Encode returns what DecodeHandover takes.
+// Encode returns the handover as JSON state and open files, for DecodeHandover in the next process.
 func (h *Handover) Encode() (state []byte, files []*os.File, err error) {
 	state, err = json.Marshal(h)
 	return state, h.files, err
 }
 
-// DecodeHandover owns the files from then on. With an error, or without a state, the result has no ports.
+// DecodeHandover parses the result of Encode and takes ownership of the files. After an error, or with an empty state, the result has no
+// ports.
 func DecodeHandover(state []byte, files []*os.File) (*Handover, error) {
 	h := NewHandover()
 	h.files = files
@@ -68,14 +71,14 @@ func DecodeHandover(state []byte, files []*os.File) (*Handover, error) {
 	return h, err
 }
 
-// Close closes the files. What a proxy or another process has taken over stays open.
+// Close closes the files. Sockets that a proxy or another process has taken over stay open.
 func (h *Handover) Close() {
 	for _, f := range h.files {
 		_ = f.Close()
 	}
 }
 
-// add closes the connection and keeps its socket. If that fails, the next process finds no file at the index.
+// add duplicates the connection's socket into h and closes c. If that fails, the next process finds no file at the returned index.
 func (h *Handover) add(c net.Conn) fileIndex {
 	defer c.Close()
 	f, err := c.(interface{ File() (*os.File, error) }).File()
@@ -106,7 +109,7 @@ func (h *Handover) conn(i fileIndex) (net.Conn, error) {
 	return net.FileConn(f)
 }
 
-// HandOver is Close for a proxy whose ports and sessions stay open in h. It follows Finish.
+// HandOver stops the proxy and moves its open ports and sessions into h. Call it after Finish, instead of Close.
 func (p *Proxy) HandOver(h *Handover) {
 	for _, d := range p.listeners {
 		d.handOver(h)
@@ -136,8 +139,8 @@ func (d *listener) handOver(h *Handover) {
 	d.p.logger.Info("connections handed over", "addr", d.addr, "sessions", len(state.Sessions), "waiting", len(state.Waiting))
 }
 
-// TakeOver goes on with what h has for the proxy's ports. It comes before Listen. No byte moves before the first config, which decides
-// on the sessions like any other.
+// TakeOver adopts the previous process's ports and sessions from h. Call it before Listen. No byte is forwarded before the first config,
+// which decides whether the sessions continue.
 func (p *Proxy) TakeOver(h *Handover) error {
 	var failed []error
 	for _, d := range p.listeners {
@@ -172,7 +175,7 @@ func (d *listener) takeOver(h *Handover, state portState) error {
 	return nil
 }
 
-// sessionOf returns nil if one of the connections is lost.
+// sessionOf rebuilds a session from a Handover. It returns nil if one of its two connections is lost.
 func (d *listener) sessionOf(h *Handover, was sessionState) *session {
 	client, err := h.conn(was.Client)
 	if err != nil {
@@ -191,7 +194,7 @@ func (d *listener) sessionOf(h *Handover, was sessionState) *session {
 	return s
 }
 
-// startInherited lets the sessions of the process before go on, or cuts them.
+// startInherited resumes the sessions taken over from the previous process, or closes them if cut is set.
 func (d *listener) startInherited(cut bool) {
 	d.mu.Lock()
 	inherited := d.inherited

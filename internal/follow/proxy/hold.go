@@ -11,26 +11,26 @@ import (
 )
 
 const (
-	// requestAge is the age up to which a connection is taken for that of one request, which ends by itself. Older ones are a pool's.
+	// requestAge is the age from which a connection counts as pooled. A younger one belongs to one web request, and closes by itself.
 	requestAge = 3 * time.Second
-	// poolPatience is how long a pooled connection has to return to its pool. Those that replace others wait meanwhile.
+	// poolPatience is how long a pooled connection may take to return to its pool. Replacement connections wait meanwhile.
 	poolPatience = 250 * time.Millisecond
-	// shortDrain is the limit of a drain that no switchover sets.
+	// shortDrain is the timeout of a drain outside a switchover.
 	shortDrain = time.Second
-	// poolLastCall is how long before the limit of a drain a short silence ends a pooled connection that the proxy cannot see into.
-	// A busy one needs that long to have a silence, and the limit might cut it before its COMMIT.
+	// poolLastCall is how long before the drain deadline a short silence closes a pooled connection that cannot be tracked. A busy
+	// one needs that long to have a silence, and the deadline might cut it before its COMMIT.
 	poolLastCall = 500 * time.Millisecond
-	// lastCall is how long before the limit of a drain requests are treated as pooled connections.
+	// lastCall is how long before the drain deadline short-lived connections are treated like pooled ones.
 	lastCall = 150 * time.Millisecond
-	// lastStatement is how long before that limit no more statements begin. They would meet a read-only master.
+	// lastStatement is how long before the drain deadline new statements are stopped. They would meet a read-only master.
 	lastStatement = 20 * time.Millisecond
-	// drainPoll is how often a drain looks at the sessions that still work.
+	// drainPoll is how often a drain checks the sessions that are still busy.
 	drainPoll = 2 * time.Millisecond
 )
 
-// Hold keeps new connections from the product's writer, and returns when the open ones have ended or were closed between two
-// transactions, or when ctx ends. Follow cuts those that are left, if the master moves; after release they go on. It implements
-// follow.Holder.
+// Hold implements follow.Holder. It blocks new connections to the product's writer, and returns when the open ones have ended or were
+// closed between transactions, or when ctx ends. If the master changes, Follow cuts the remaining ones; otherwise they continue after
+// release.
 func (p *Proxy) Hold(ctx context.Context, d *publish.Document, product string) (release func(context.Context) error, err error) {
 	var held []*listener
 	var sessions []*session
@@ -53,7 +53,7 @@ func (p *Proxy) Hold(ctx context.Context, d *publish.Document, product string) (
 	}, drain(ctx, slices.Clone(sessions))
 }
 
-// drain ends the sessions, each at the best moment that the time allows. The error counts those that had no good one.
+// drain closes each session at the safest moment before ctx's deadline. The error counts those still in a statement or transaction.
 func drain(ctx context.Context, working []*session) error {
 	began := time.Now()
 	poll := time.NewTicker(drainPoll)
@@ -78,7 +78,7 @@ func drain(ctx context.Context, working []*session) error {
 	}
 }
 
-// endAt has the session end at the next such moment, and says whether it has ended.
+// endAt schedules the session's close for the next moment that when allows, and reports whether the session has ended.
 func (s *session) endAt(when moment, now time.Time) bool {
 	if s.gate.endAt(when, now) {
 		s.showEnd()
@@ -87,7 +87,7 @@ func (s *session) endAt(when moment, now time.Time) bool {
 	return s.isCut() || s.ended.Load()
 }
 
-// momentFor decides when a session of some age ends, while a drain has time left.
+// momentFor decides when a drain may close a session, from the session's age, the time drained so far and the time left.
 func momentFor(age, drained, left time.Duration) moment {
 	switch {
 	case left <= lastCall, left <= poolLastCall && age >= requestAge:
@@ -110,8 +110,8 @@ func timeLeft(ctx context.Context) time.Duration {
 	return math.MaxInt64
 }
 
-// hold keeps new connections from the writer, and returns the sessions that it has. It does nothing for another product, or when the
-// route has left that epoch already.
+// hold blocks new connections to the writer, and returns the writer's open sessions. It does nothing for another product, or if the route
+// already has a later epoch.
 func (d *listener) hold(product string, epoch uint64) (atWriter []*session, holds bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -133,7 +133,8 @@ func (d *listener) endHold() {
 	d.setHolds(d.holds - 1)
 }
 
-// setHolds has the connections that are being made begin anew, if the writer is among their servers. The caller holds d.mu.
+// setHolds sets the number of active holds, and restarts pending connection attempts if the route includes the writer. The caller holds
+// d.mu.
 func (d *listener) setHolds(n int) {
 	d.holds = n
 	if d.route.leadsTo(d.route.writer) {

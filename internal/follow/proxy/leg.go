@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// protection is what a pump does for a client that trusts its transport. MySQL's clients take a Unix socket for a secure one, and send the
-// password in clear when caching_sha2_password asks for it. A server accepts that by TLS only, and the network must not see it.
+// protection says how the proxy protects the password of a Unix socket client. MySQL clients consider a socket secure, and send
+// the password in clear when caching_sha2_password asks for it. A server accepts that only over TLS, and the network must not see it.
 type protection int
 
 const (
@@ -23,17 +23,17 @@ const (
 const (
 	// loginTimeout is how long a client and the TLS handshake may take to begin a login: MySQL's default of connect_timeout.
 	loginTimeout = 10 * time.Second
-	// sslRequest is the length of the packet that asks for TLS. A login begins with the same bytes.
+	// sslRequest is the payload length of an SSLRequest packet. A login packet begins with the same bytes.
 	sslRequest = 32
-	// longestLogin bounds a client's first packet. The server takes 64 kB of connection attributes.
+	// longestLogin limits a client's first packet. The server accepts 64 kB of connection attributes.
 	longestLogin = 128 << 10
 )
 
-// legTLS checks no certificate, as ssl-mode=REQUIRED does: most servers have one that they signed themselves. A client that wants a check
-// asks for TLS itself.
+// legTLS is the TLS config towards the servers. Like ssl-mode=REQUIRED it verifies no certificate, because most are self-signed. A
+// client that wants verification requests TLS itself.
 var legTLS = &tls.Config{InsecureSkipVerify: true, ClientSessionCache: tls.NewLRUClientSessionCache(0)}
 
-// protectionFor is for a client of a Unix socket whose server has sent this greeting.
+// protectionFor chooses the password protection for a Unix socket client, by whether the server's greeting offers TLS.
 func protectionFor(greeting []byte) protection {
 	const toFlags = 4 + 8 + 1 // from the version's text: the connection's ID, a part of the nonce, a filler
 	_, behindVersion, _ := bytes.Cut(greeting[packetHead:], []byte{0})
@@ -43,14 +43,15 @@ func protectionFor(greeting []byte) protection {
 	return noPassword
 }
 
-// leg is a pump's connection to the server. If the pump has asked for TLS, the server has counted one packet more than the client, so
-// the numbers of the login's packets are changed on the way.
+// leg is a session's connection to the MySQL server. If the proxy has started TLS, the server has counted one packet more than the
+// client, so the sequence numbers of the login packets are rewritten.
 type leg struct {
 	net.Conn
 	up, down renumbering
 }
 
-// encrypt takes the client's first packet and passes it on within TLS, unless it asks for TLS itself.
+// encrypt reads the client's login packet, starts TLS to the server and forwards the packet. If the client requests TLS itself, it only
+// forwards.
 func (l *leg) encrypt(client io.ReadWriter, g *gate) error {
 	first, err := readPacket(client)
 	if err != nil {
@@ -86,8 +87,8 @@ func (l *leg) encrypt(client io.ReadWriter, g *gate) error {
 	return err
 }
 
-// sha256Password answers a server that asks for that method. Within TLS it wants the password itself, which a client sends at a socket
-// only for caching_sha2_password. So the client is asked by that method.
+// sha256Password handles a server's switch to sha256_password. Over TLS that needs the cleartext password, which a socket client sends
+// only for caching_sha2_password. So the proxy asks the client with that plugin.
 func (l *leg) sha256Password(client io.ReadWriter, nonce []byte) error {
 	ask := func(number byte, question []byte) ([]byte, error) {
 		if _, err := client.Write(packetOf(number, question)); err != nil {
@@ -106,7 +107,7 @@ func (l *leg) sha256Password(client io.ReadWriter, nonce []byte) error {
 	return err
 }
 
-// readPacket reads one packet of a login, with its head.
+// readPacket reads one MySQL packet of the login phase, including its header.
 func readPacket(from io.Reader) ([]byte, error) {
 	packet := make([]byte, packetHead)
 	if _, err := io.ReadFull(from, packet); err != nil {
@@ -126,7 +127,7 @@ func (l *leg) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write changes b.
+// Write sends b to the server. During the login it rewrites the sequence numbers in b in place.
 func (l *leg) Write(b []byte) (int, error) {
 	l.up.apply(b)
 	return l.Conn.Write(b)
@@ -138,8 +139,8 @@ func (l *leg) closeWrite() {
 	}
 }
 
-// renumbering changes the packets' numbers in one direction until the login is over. The client's first command has the number 0, and
-// the server's last word is OK or an error.
+// renumbering shifts the packet sequence numbers in one direction until the login ends: at the client's first command, which has
+// number 0, or at the server's OK or error packet.
 type renumbering struct {
 	by       int // 0 when the login is over
 	ofServer bool

@@ -41,13 +41,13 @@ type listener struct {
 }
 
 const (
-	// atOnce bounds how many connections are being made at a time: after a failover thousands may wait for one server.
+	// atOnce limits concurrent connection attempts: after a failover thousands of clients may wait for one server.
 	atOnce = 256
-	// failedFor is how long a server that could not be reached is tried last.
+	// failedFor is how long an unreachable server is tried last.
 	failedFor = 3 * time.Second
-	// grace is how long a connection may go on with what it does when its server is no reader any more.
+	// grace is how long a connection may keep working after its server was removed from the readers.
 	grace = time.Minute
-	// cancellable is how long a statement has run before a client may want to cancel it.
+	// cancellable is how long a statement must have run before its client may want to cancel it.
 	cancellable = 50 * time.Millisecond
 	// acceptPause is how long the listener waits when the process has too many files open.
 	acceptPause = 100 * time.Millisecond
@@ -76,7 +76,7 @@ func (d *listener) listen(ctx context.Context) error {
 	return nil
 }
 
-// acceptAt begins to accept. The caller holds d.mu.
+// acceptAt starts the accept loop on l. The caller holds d.mu.
 func (d *listener) acceptAt(l net.Listener) {
 	d.socket = l
 	d.p.logger.Info("listening", "addr", d.addr, "for", string(d.purpose))
@@ -128,7 +128,7 @@ func (d *listener) accept(l net.Listener) {
 	}
 }
 
-// advise says what to do when the process may open no more files.
+// advise adds advice about LimitNOFILE to a "too many open files" error.
 func advise(err error) error {
 	if errors.Is(err, syscall.EMFILE) {
 		return fmt.Errorf("%w: raise LimitNOFILE of the service; each connection needs two", err)
@@ -147,7 +147,7 @@ func (d *listener) close() {
 	_ = d.kept.Close() // nil if there is none
 }
 
-// stopAccepting returns when no session can begin any more. With keep the port stays open, and its clients wait for the next process.
+// stopAccepting returns when no new session can start. If keep is set, the port stays open and its clients wait for the next process.
 func (d *listener) stopAccepting(keep bool) {
 	defer d.serving.Wait()
 	d.mu.Lock()
@@ -169,7 +169,7 @@ func (d *listener) stopAccepting(keep bool) {
 	}
 }
 
-// leave keeps a client that has no server yet for the next process, if there is one.
+// leave keeps a client that has no server yet for the next process. It returns false if no handover is in progress.
 func (d *listener) leave(client net.Conn) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -185,7 +185,7 @@ func (d *listener) openSessions() []*session {
 	return slices.Collect(maps.Keys(d.sessions))
 }
 
-// endRoute has the connections that are being made ask for the route again. The caller holds d.mu.
+// endRoute makes pending connection attempts read the route again. The caller holds d.mu.
 func (d *listener) endRoute() {
 	close(d.over)
 	d.over = make(chan struct{})
@@ -210,7 +210,7 @@ func (d *listener) currentRoute() (route, <-chan struct{}) {
 	return d.route, d.over
 }
 
-// hasServer says whether the route has a server.
+// hasServer reports whether the current route has at least one server.
 func (d *listener) hasServer() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -249,8 +249,7 @@ func (d *listener) setRoute(now route) (changed bool) {
 	return true
 }
 
-// drainReaders closes connections to servers that are no readers any more: as soon as they are known to be unused, and all of them after
-// the grace.
+// drainReaders closes sessions whose server is no longer a reader: each as soon as it is known to be idle, and all after readerGrace.
 func (d *listener) drainReaders(leaving []*session) {
 	end := time.After(grace)
 	look := time.NewTicker(quietFor)
@@ -277,7 +276,7 @@ func (d *listener) drainReaders(leaving []*session) {
 	}
 }
 
-// stillLeaving keeps the sessions that are open and whose server has not become a reader again.
+// stillLeaving returns the sessions that are still open and whose server has not become a reader again.
 func (d *listener) stillLeaving(some []*session) []*session {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -290,7 +289,7 @@ func (d *listener) stillLeaving(some []*session) []*session {
 	return out
 }
 
-// admit takes a connection in, unless the route was replaced since it was begun.
+// admit adds a session to the listener. It returns false if the route has changed since the connection attempt began.
 func (d *listener) admit(s *session, begun <-chan struct{}) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -327,14 +326,14 @@ func (d *listener) rankServers(r route) []server {
 	return inOrder(r.servers, d.p.machine, d.p.cfg.Zone, merits)
 }
 
-// unreachable notes that a server could not be reached.
+// unreachable records a failed connection attempt, so that the server is tried last for a while.
 func (d *listener) unreachable(addr string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.failed[addr] = time.Now()
 }
 
-// local is the address that the listener listens on.
+// local returns the bound TCP address. It is zero for a Unix socket, and before the port is open.
 func (d *listener) local() netip.AddrPort {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -2,13 +2,13 @@ package proxy
 
 import "encoding/binary"
 
-// The facts of this file are from "Client/Server Protocol" in MySQL's source documentation.
+// The constants and formats in this file are from "Client/Server Protocol" in MySQL's source documentation.
 const (
-	// packetHead is the size of a packet's head: three bytes of length, and one that numbers the packets of a command and its answer.
+	// packetHead is the size of a MySQL packet header: three bytes of payload length and a sequence number.
 	packetHead = 4
-	// fullPacket is the length of a packet whose message goes on in the next one.
+	// fullPacket is the payload length that means that the message continues in the next packet.
 	fullPacket = 1<<24 - 1
-	// keptBytes is as much of a message as is looked at: enough for a query's first words behind a comment.
+	// keptBytes is how much of a message the proxy inspects: enough for a query's first words after a comment.
 	keptBytes = 256
 )
 
@@ -42,14 +42,14 @@ const (
 // errorNumber is ER_SERVER_SHUTDOWN.
 const errorNumber = 1053
 
-// message is the beginning of one packet, or of several that belong together.
+// message is the start of one MySQL protocol message, which may span several packets.
 type message struct {
 	number byte   // of its first packet
 	long   bool   // it has several packets
 	start  []byte // keptBytes at most, valid until the next message
 }
 
-// framer finds the messages in one direction of a connection, however the bytes are split.
+// framer splits one direction of a connection into MySQL messages, however the bytes arrive.
 type framer struct {
 	Head   [packetHead]byte
 	InHead int // how much of the head has come
@@ -88,17 +88,17 @@ func (f *framer) next(b []byte) (m message, rest []byte, whole bool) {
 	return message{}, nil, false
 }
 
-// between says whether no message has come in part.
+// between reports whether the stream is between two messages.
 func (f *framer) between() bool { return f.InHead == 0 && !f.Long }
 
 func lengthOf(head []byte) int { return int(head[0]) | int(head[1])<<8 | int(head[2])<<16 }
 
-// packetOf puts a head before a payload that is shorter than fullPacket.
+// packetOf returns a MySQL packet with this sequence number and payload. The payload must be shorter than fullPacket.
 func packetOf(number byte, payload []byte) []byte {
 	return append([]byte{byte(len(payload)), byte(len(payload) >> 8), byte(len(payload) >> 16), number}, payload...)
 }
 
-// errorOf is an error packet. Number 0 stands in place of the greeting, and has no SQL state.
+// errorOf returns a MySQL error packet with ER_SERVER_SHUTDOWN. Sequence number 0 replaces the greeting, and has no SQL state.
 func errorOf(number byte, text string) []byte {
 	const most = 512 // what clients keep of a message
 	payload := binary.LittleEndian.AppendUint16([]byte{errorPacket}, errorNumber)
@@ -108,12 +108,13 @@ func errorOf(number byte, text string) []byte {
 	return packetOf(number, append(payload, text[:min(len(text), most)]...))
 }
 
-// interruption answers a command as a server does whose statement was killed. Frameworks repeat a statement after an error of errorOf.
+// interruption returns the error packet of a killed statement, ER_QUERY_INTERRUPTED. Frameworks would retry after the error of
+// errorOf.
 func interruption(text string) []byte {
 	return packetOf(1, append(binary.LittleEndian.AppendUint16([]byte{errorPacket}, errorInterrupted), "#70100"+text...))
 }
 
-// statusOfOK reads the status flags behind the two numbers of an OK packet, which say their own length.
+// statusOfOK returns the status flags of an OK packet, which follow two length-encoded integers.
 func statusOfOK(start []byte) (status uint16, ok bool) {
 	at := 1
 	for range 2 {
@@ -134,6 +135,7 @@ func statusOfOK(start []byte) (status uint16, ok bool) {
 	return uint16At(start, at)
 }
 
+// uint16At reads a little-endian uint16 at an offset. ok is false if b is too short.
 func uint16At(b []byte, at int) (value uint16, ok bool) {
 	if at+2 > len(b) {
 		return 0, false

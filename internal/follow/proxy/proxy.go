@@ -1,10 +1,9 @@
-// Package proxy is a TCP proxy on a web server, for applications that cannot take a new configuration. Each new
-// connection goes to the writer of the newest epoch, or, on a second port, to a reader. What is connected to an older
-// epoch's writer is cut, and while no server takes writes new connections wait. Before a switchover, Hold lets running
-// work end.
+// Package proxy is a TCP proxy for MySQL on a web server, for applications that cannot reload their configuration. Each new connection
+// goes to the writer of the newest epoch or, on a second port, to a reader. Connections to an older epoch's writer are cut, and new ones
+// wait while there is no writer. Before a switchover, Hold drains the open connections.
 //
-// In MySQL's protocol the server speaks first. So a client is joined to a server only when this one has greeted: until
-// then a client notices nothing but time, whatever happens to the server.
+// In MySQL's protocol the server speaks first, so a client is attached to a server only after that has sent its greeting. Until then the
+// client notices only a delay, whatever happens to the server.
 package proxy
 
 import (
@@ -25,7 +24,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Proxy serves the ports of one Config. Hold and Finish may be called beside the other methods, which are for one goroutine.
+// Proxy forwards MySQL connections from the ports of one Config. Only Hold and Finish may run concurrently with the other methods.
 type Proxy struct {
 	cfg       Config
 	logger    hclog.Logger
@@ -34,7 +33,7 @@ type Proxy struct {
 	product   string // as configured, or the only one of the first document
 }
 
-// New makes a proxy that is not reached yet: Listen opens its ports.
+// New returns a Proxy whose ports are not open yet: Listen opens them.
 func New(cfg Config, logger hclog.Logger) *Proxy {
 	cfg.Wait = cmp.Or(cfg.Wait, defaultWait)
 	p := &Proxy{cfg: cfg, logger: logger.With("proxy", cfg.Name()), product: cfg.Product}
@@ -54,8 +53,8 @@ func (p *Proxy) Listen(ctx context.Context) error {
 	return errors.Join(failed...)
 }
 
-// Follow leads new connections to where the document says, and returns when none to an old master is left. It says
-// whether anything changed. A product that is not published any more keeps its servers: nobody said that others count.
+// Follow routes new connections by d, and returns once all connections to an old master are cut. It reports whether a route changed. A
+// product that is no longer published keeps its servers, because d names no replacement.
 func (p *Proxy) Follow(d *publish.Document) (changed bool, err error) {
 	name, err := choose(p.product, d)
 	if err == nil {
@@ -69,8 +68,8 @@ func (p *Proxy) Follow(d *publish.Document) (changed bool, err error) {
 	return changed, err
 }
 
-// choose finds the product. Without a name it is the only one that is published when the proxy starts, also when others
-// come later.
+// choose returns the product that the proxy serves. Without a configured name it is the only one published when the proxy starts,
+// even if others are added later.
 func choose(product string, d *publish.Document) (string, error) {
 	names := slices.Sorted(maps.Keys(d.Products))
 	switch {
@@ -88,7 +87,7 @@ func choose(product string, d *publish.Document) (string, error) {
 	return product, nil
 }
 
-// Preview says where connections would go, a line a port.
+// Preview describes the servers that each port would connect to, one line for each port.
 func Preview(cfg Config, d *publish.Document) ([]string, error) {
 	name, err := choose(cfg.Product, d)
 	if err != nil {
@@ -101,7 +100,7 @@ func Preview(cfg Config, d *publish.Document) ([]string, error) {
 	return lines, nil
 }
 
-// listensAt says whether an address is one of the proxy's own.
+// listensAt reports whether addr is one of the proxy's own listen addresses.
 func (p *Proxy) listensAt(addr string) bool {
 	to, err := netip.ParseAddrPort(addr)
 	for _, d := range p.listeners {

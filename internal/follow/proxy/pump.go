@@ -9,10 +9,11 @@ import (
 	"time"
 )
 
-// pumpBuffer is the most that a pump moves at a time: one TLS record.
+// pumpBuffer is the size of a session's copy buffer in each direction: one TLS record.
 const pumpBuffer = 16 << 10
 
-// pump moves the bytes of a session through its gate, with a goroutine for each direction, until the session ends or is parked.
+// pump copies bytes between client and server through the gate, with one goroutine for each direction, until the session ends or is
+// paused.
 func (s *session) pump() {
 	if l := s.login(); l != nil {
 		var up sync.WaitGroup
@@ -30,8 +31,8 @@ func (s *session) pump() {
 	}
 }
 
-// hangUp closes the client's connection. One that was told why stays writable: at a Unix socket a client whose next command cannot be
-// written reads no answer.
+// hangUp closes the client's connection. After an error packet it first discards the client's input: on a Unix socket, a client that
+// cannot write its next command reads no response.
 func (s *session) hangUp() {
 	defer s.client.Close()
 	if s.told && s.closeWrite() {
@@ -40,7 +41,8 @@ func (s *session) hangUp() {
 	}
 }
 
-// login returns the way to the server, nil if the session has ended.
+// login returns the server connection, after starting TLS on it if the password needs that. It returns nil if this ended the
+// session.
 func (s *session) login() *leg {
 	l := &leg{Conn: s.server}
 	if s.protection != encrypted {
@@ -56,6 +58,7 @@ func (s *session) login() *leg {
 	return l
 }
 
+// parkedBy reports whether err is only the timeout by which a handover paused the session.
 func (s *session) parkedBy(err error) bool {
 	return s.parked.Load() && errors.Is(err, os.ErrDeadlineExceeded)
 }
@@ -78,7 +81,7 @@ func (s *session) toServer(l *leg) {
 	}
 }
 
-// admits waits until the gate lets the client's bytes through, or the session ends.
+// admits blocks until the gate lets the client's bytes pass. It returns false if the session ends instead.
 func (s *session) admits(b []byte) bool {
 	for {
 		if verdict := s.gate.fromClient(b, time.Now()); verdict != wait {
@@ -92,7 +95,7 @@ func (s *session) admits(b []byte) bool {
 	}
 }
 
-// toClient returns the error that ended it, nil if the proxy did.
+// toClient copies the server's bytes to the client. It returns the I/O error that ended the copy, or nil if the proxy ended it.
 func (s *session) toClient(l *leg) error {
 	buffer := make([]byte, pumpBuffer)
 	s.sending.Lock()
@@ -122,7 +125,7 @@ func (s *session) toClient(l *leg) error {
 	}
 }
 
-// send writes the bytes, and leaves what it could not write.
+// send writes *b, and leaves the unwritten rest in *b.
 func send(to io.Writer, b *[]byte) error {
 	if len(*b) == 0 {
 		return nil
@@ -132,6 +135,7 @@ func send(to io.Writer, b *[]byte) error {
 	return err
 }
 
+// refuse sends the client a final error packet with this sequence number and reason.
 func (s *session) refuse(number byte, why string) { s.sayLast(errorOf(number, "failoverd: "+why)) }
 
 func (s *session) sayLast(packet []byte) {

@@ -7,7 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// lockChange is what a statement does to the table locks of its session. The server's status flags do not show those.
+// lockChange is a statement's effect on its session's table locks, which the server's status flags do not show.
 type lockChange int
 
 const (
@@ -16,16 +16,16 @@ const (
 	releasesLocks
 )
 
-// noAttributes comes before the text of a query if the client could send attributes, and sends none.
+// noAttributes precedes the text of a COM_QUERY if the client supports query attributes and sends none.
 const noAttributes = "\x00\x01"
 
-// mayCall says that a query may begin with the call of a procedure, which can commit a part of its work and then fail.
+// mayCall reports whether a query may begin with a procedure call, which can commit a part of its work and then fail.
 func mayCall(query []byte) bool {
 	head := sqltext.Head(strings.TrimPrefix(string(query), noAttributes), sqltext.Mode{}, 1)
 	return len(head) == 0 || head[0].Kind == sqltext.Unclear || head[0].Is("CALL", "EXECUTE")
 }
 
-// lockChangeOf reads the beginning of a query.
+// lockChangeOf reports whether a query takes or releases table locks, judging by its first words.
 func lockChangeOf(query []byte) lockChange {
 	text := strings.TrimPrefix(string(query), noAttributes)
 	switch head := sqltext.Head(text, sqltext.Mode{}, 2); {

@@ -7,11 +7,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// worthTelling is how long a client must have waited to be mentioned.
+// worthTelling is how long a client must have waited for a server to be counted in the log.
 const worthTelling = 100 * time.Millisecond
 
-// queue counts the clients that have no server yet. When the last one has left it, one line of the log tells how it went
-// for those that had to wait.
+// queue counts the clients that are waiting for a server. When it becomes empty, it logs one summary of the waits.
 type queue struct {
 	logger hclog.Logger
 
@@ -21,7 +20,7 @@ type queue struct {
 	longest time.Duration
 }
 
-// outcome is how a client's wait ended.
+// outcome is how a client's wait for a server ended.
 type outcome string
 
 const (

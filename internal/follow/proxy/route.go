@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// purpose is what a port is for.
+// purpose says whether a proxy port is for writes or for reads.
 type purpose string
 
 const (
@@ -22,7 +22,7 @@ const (
 	reads  purpose = "reads"
 )
 
-// route is where a port leads to, as a document has it.
+// route is the servers that a proxy port connects to under one published config.
 type route struct {
 	product string
 	epoch   uint64
@@ -31,6 +31,7 @@ type route struct {
 	why     string
 }
 
+// server is a MySQL server of a route: its host:port and zone.
 type server struct {
 	addr, zone string
 }
@@ -39,7 +40,7 @@ func serverOf(s publish.Server) server {
 	return server{addr: net.JoinHostPort(s.Host, strconv.Itoa(s.Port)), zone: s.Zone}
 }
 
-// routeOf reads a product's route. unclear says why the product is not known.
+// routeOf returns a product's route for writes or reads. If unclear is set, the product is unknown and the route has only that reason.
 func routeOf(d *publish.Document, product string, for_ purpose, unclear error) route {
 	if unclear != nil {
 		return route{why: unclear.Error()}
@@ -64,7 +65,7 @@ func routeOf(d *publish.Document, product string, for_ purpose, unclear error) r
 	return r
 }
 
-// String is where connections go, or why nowhere.
+// String returns the servers' addresses, or the reason why there are none.
 func (r route) String() string {
 	if len(r.servers) == 0 {
 		return r.why
@@ -84,7 +85,7 @@ func (r route) leadsTo(addr string) bool {
 	return slices.ContainsFunc(r.servers, func(s server) bool { return s.addr == addr })
 }
 
-// withoutWriter is the route during a hold.
+// withoutWriter returns the route with the writer removed, for use during a switchover hold.
 func (r route) withoutWriter() route {
 	if r.leadsTo(r.writer) {
 		r.servers = slices.DeleteFunc(slices.Clone(r.servers), func(s server) bool { return s.addr == r.writer })
@@ -93,7 +94,7 @@ func (r route) withoutWriter() route {
 	return r
 }
 
-// fate is what becomes of a connection when the route changes.
+// fate says whether a route change keeps, drains or cuts an open session.
 type fate int
 
 const (
@@ -102,7 +103,7 @@ const (
 	dies        // its server took writes and is not to get another
 )
 
-// fateOf judges a connection to addr that was made when before was the route.
+// fateOf decides whether a session to addr is kept, drained or cut when the route changes from before to now.
 func fateOf(addr string, before, now route) fate {
 	switch {
 	case addr == before.writer && (before.epoch != now.epoch || addr != now.writer):
@@ -113,14 +114,14 @@ func fateOf(addr string, before, now route) fate {
 	return leaves
 }
 
-// merit is what counts when a connection is given to one of several servers.
+// merit is what the proxy knows about a server when it chooses among several readers.
 type merit struct {
 	failing bool          // the latest try to connect failed, a moment ago
 	running time.Duration // of our longest statement there, if it is long enough to be cancelled
 }
 
-// inOrder is the order in which servers are tried. A client cancels a statement on a second connection, which must reach the same
-// server. So a machine keeps to one: that where a statement runs, or else one of its zone that its name picks.
+// inOrder returns the servers in the order in which to try them. A client cancels a statement on a second connection, which must reach
+// the same server. So a machine sticks to one: where its statement runs, or else one in its zone that a hash of its name picks.
 func inOrder(servers []server, machine, zone string, of map[string]merit) []server {
 	lot := func(s server) []byte {
 		sum := sha256.Sum256([]byte(machine + " " + s.addr))
@@ -132,7 +133,7 @@ func inOrder(servers []server, machine, zone string, of map[string]merit) []serv
 	})
 }
 
-// last puts those that are so behind the others.
+// last compares two booleans for sorting, false first.
 func last(a, b bool) int {
 	switch {
 	case a == b:

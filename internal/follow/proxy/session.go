@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// session is a client that is joined to a server.
+// session is one client connection and the MySQL server connection that it is forwarded to.
 type session struct {
 	listener   *listener
 	addr       string // the server's
@@ -31,7 +31,7 @@ type session struct {
 	server *net.TCPConn
 }
 
-// unsent are bytes that have passed the gate, and that a parked pump could not write any more.
+// unsent is data that has passed the gate, but was not written yet when the session was paused for a handover.
 type unsent struct {
 	ToServer, ToClient []byte
 }
@@ -41,7 +41,7 @@ func newSession(d *listener, addr string) *session {
 		resumed: make(chan struct{}, 1), over: make(chan struct{}), stopped: make(chan struct{})}
 }
 
-// greetedBy notes the greeting that the server has just sent.
+// greetedBy passes the server's greeting to the gate, and chooses the password protection for a Unix socket client.
 func (s *session) greetedBy(greeting []byte) {
 	s.gate.fromServer(greeting, s.began)
 	if s.listener.isSocket() {
@@ -49,7 +49,7 @@ func (s *session) greetedBy(greeting []byte) {
 	}
 }
 
-// join takes the two connections over. They are closed when the pump ends.
+// join gives the session its two connections. They are closed when the pump ends.
 func (s *session) join(client net.Conn, server *net.TCPConn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,13 +59,13 @@ func (s *session) join(client net.Conn, server *net.TCPConn) {
 	}
 }
 
-// start begins to move the bytes of a joined session.
+// start begins to forward bytes, once both connections are attached.
 func (s *session) start() { s.started.Do(func() { go s.pump() }) }
 
-// resume offers the gate again what it did not let through.
+// resume cancels a drain of the session, and retries the client's bytes that the gate held back.
 func (s *session) resume() {
 	if s.isCut() {
-		return // its farewell is still due
+		return // its final error packet is still due
 	}
 	s.gate.open()
 	select {
@@ -74,7 +74,7 @@ func (s *session) resume() {
 	}
 }
 
-// showEnd lets the client of a session that the gate has ended see that now, and not when the pump runs next. Its pool may be checking.
+// showEnd half-closes the client's connection at once, without waiting for the pump, because its pool may be checking it right now.
 func (s *session) showEnd() {
 	if s.sending.TryLock() {
 		defer s.sending.Unlock()
@@ -82,7 +82,7 @@ func (s *session) showEnd() {
 	}
 }
 
-// closeWrite says whether the client's connection could be shut for writing.
+// closeWrite shuts down the write side of the client's connection, and reports whether that succeeded.
 func (s *session) closeWrite() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,7 +90,7 @@ func (s *session) closeWrite() bool {
 	return can && half.CloseWrite() == nil
 }
 
-// cut ends the session, also before join. What is on its way to the server is dropped, in the kernel too.
+// cut aborts the session, even before its connections are attached. Bytes in flight to the server are dropped, in the kernel too.
 func (s *session) cut() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,7 +112,7 @@ func (s *session) isCut() bool {
 	}
 }
 
-// interrupt resets the server's connection, and ends every wait for the client. The caller holds s.mu.
+// interrupt resets the server connection and unblocks all I/O on the client's. The caller holds s.mu.
 func (s *session) interrupt() {
 	_ = s.server.SetLinger(0)
 	_ = s.server.Close()
@@ -120,7 +120,7 @@ func (s *session) interrupt() {
 	_ = s.client.SetWriteDeadline(time.Now().Add(refuseLimit))
 }
 
-// park stops the pump and leaves the connections open. It says whether the session is still there.
+// park stops forwarding and leaves both connections open, for a handover. It returns false if the session was cut.
 func (s *session) park() bool {
 	s.parked.Store(true)
 	_ = s.client.SetDeadline(longAgo)
@@ -131,10 +131,10 @@ func (s *session) park() bool {
 	return !s.isCut()
 }
 
-// longAgo is a deadline that ends a wait at once.
+// longAgo is a deadline that makes blocked I/O return at once.
 var longAgo = time.Unix(1, 0)
 
-// cutAll returns when nothing of the sessions can reach a server any more.
+// cutAll aborts the sessions. When it returns, none of their bytes can reach a server.
 func cutAll(sessions []*session) {
 	for _, s := range sessions {
 		s.cut()

@@ -10,14 +10,14 @@ import (
 
 // The unit's TimeoutStopSec is longer than these and a hold together.
 const (
-	// openWorkLimit is how long a process that stops waits for open transactions.
+	// openWorkLimit is how long a shutdown waits for open transactions.
 	openWorkLimit = 10 * time.Second
-	// finishLimit is how long it then drains the sessions that it cannot hand over.
+	// finishLimit is how long the shutdown then drains the sessions that it cannot hand over.
 	finishLimit = 5 * time.Second
 )
 
-// AwaitOpenWork begins the end of a process: it waits for the open statements and transactions, and for the end of a switchover. All
-// proxies serve meanwhile. It comes before a handover too, for no process may follow.
+// AwaitOpenWork is the first step of a shutdown: it waits for open statements and transactions, and for a switchover in progress. The
+// proxies keep serving meanwhile. It runs before a handover too, because the next process may never start.
 func AwaitOpenWork(proxies ...*Proxy) {
 	var listeners []*listener
 	for _, p := range proxies {
@@ -46,8 +46,8 @@ func (d *listener) held() bool {
 	return d.holds > 0
 }
 
-// Finish ends the sessions that cannot be handed over, as before a switchover; their ports accept nobody meanwhile. It follows
-// AwaitOpenWork. The error counts those that still work.
+// Finish drains the sessions that cannot be handed over, as before a switchover; their ports stop accepting. Call it after AwaitOpenWork.
+// The error counts the sessions that are still busy.
 func (p *Proxy) Finish(handsOver bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), finishLimit)
 	defer cancel()

@@ -16,13 +16,13 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// admin is a connection to the admin interface: SQLite behind MySQL's protocol, without prepared statements.
+// admin is a connection to ProxySQL's admin interface: SQLite behind the MySQL protocol, without prepared statements.
 type admin struct {
 	db   *sql.DB
 	conn *sql.Conn
 }
 
-// answerTimeout bounds each answer, in addition to the context.
+// answerTimeout limits each call to ProxySQL, in addition to the context.
 const answerTimeout = 5 * time.Second
 
 func (c *Config) connect(ctx context.Context) (*admin, error) {
@@ -55,11 +55,11 @@ func (a *admin) close() {
 	_ = a.db.Close()
 }
 
-// loadServers puts mysql_servers in force.
+// loadServers is the statement that activates changes to mysql_servers.
 const loadServers = "LOAD MYSQL SERVERS TO RUNTIME"
 
-// run runs statements until one fails. Once begun, only answerTimeout ends it: a statement that was sent must have had its effect before
-// a later visit reads the tables.
+// run executes statements until one fails. Once it has begun, only answerTimeout interrupts it, not ctx: a sent statement must have taken
+// effect before a later sync reads the tables.
 func (a *admin) run(ctx context.Context, statements ...string) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -72,7 +72,7 @@ func (a *admin) run(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// groups returns the hostgroups of the products that failoverd may change, and why it may not change the others.
+// groups returns the desired state of the hostgroups that failoverd may change. The error says why it may not change the others.
 func (a *admin) groups(ctx context.Context, products map[string]Hostgroups, d *publish.Document) ([]group, error) {
 	if err := a.checkAlone(ctx); err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func (a *admin) groups(ctx context.Context, products map[string]Hostgroups, d *p
 	return groups, errors.Join(unpublished, err)
 }
 
-// load edits the groups and puts them in force. A group whose statement ProxySQL refuses is left out from then on.
+// load updates the groups in mysql_servers and loads them to runtime. left omits each group for which ProxySQL rejected a statement.
 func (a *admin) load(ctx context.Context, now tables, groups []group) (left []group, refused, err error) {
 	for _, g := range groups {
 		err := a.run(ctx, g.edit(now)...)
@@ -102,11 +102,11 @@ func (a *admin) load(ctx context.Context, now tables, groups []group) (left []gr
 	return left, refused, a.run(ctx, loadServers)
 }
 
-// serverSync is the variable that says after how many differing checks a node takes a peer's servers; 0 is never.
+// serverSync is the ProxySQL Cluster variable that says after how many differing checks a node copies a peer's servers; 0 is never.
 const serverSync = "admin-cluster_mysql_servers_diffs_before_sync"
 
-// checkAlone returns an error when ProxySQL Cluster copies the servers between nodes. A node drops the closed rows from such a copy and
-// saves an open writer to its disk, and a follower that is behind would reopen the old master for all nodes.
+// checkAlone returns an error if ProxySQL Cluster syncs servers between nodes. A node drops OFFLINE_HARD rows from such a copy and
+// saves an enabled writer to its disk, and a lagging follower would re-enable the old master on all nodes.
 func (a *admin) checkAlone(ctx context.Context) error {
 	peers, err := column[string](ctx, a, "SELECT hostname FROM runtime_proxysql_servers")
 	if err != nil || len(peers) == 0 {
@@ -132,7 +132,7 @@ func column[T string | int64](ctx context.Context, a *admin, query string) (valu
 	return values, err
 }
 
-// read returns the three layers of the hostgroups.
+// read returns the groups' rows from the memory, runtime and disk copies of mysql_servers.
 func (a *admin) read(ctx context.Context, groups []group) (now tables, err error) {
 	var marks []mark
 	for _, layer := range []struct {
@@ -151,6 +151,7 @@ func (a *admin) read(ctx context.Context, groups []group) (now tables, err error
 	return now, a.noteHolds(ctx, marks)
 }
 
+// servers reads the groups' rows from the table named from. marks are those whose comment has the holdMark.
 func (a *admin) servers(ctx context.Context, from string, groups []group) (found table, marks []mark, err error) {
 	var ids []string
 	for _, g := range groups {
@@ -179,7 +180,7 @@ func (a *admin) servers(ctx context.Context, from string, groups []group) (found
 	return found, marks, err
 }
 
-// replicationHostgroups are those whose servers ProxySQL moves by itself, or will with the next LOAD.
+// replicationHostgroups returns the hostgroups whose servers ProxySQL moves by their read_only, now or after the next LOAD.
 func (a *admin) replicationHostgroups(ctx context.Context) (ids []int, err error) {
 	for _, from := range []string{"mysql_replication_hostgroups", "runtime_mysql_replication_hostgroups"} {
 		err := a.each(ctx, "SELECT writer_hostgroup, reader_hostgroup FROM "+from, func(scan func(...any) error) error {

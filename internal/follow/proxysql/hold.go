@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	// holdMark and a Unix time follow the comment of a held writer. They tell a hold from a person's OFFLINE_SOFT, and let every follower
-	// end a hold that is too old.
+	// holdMark and a Unix time are appended to a held writer's comment. They distinguish a hold from an operator's OFFLINE_SOFT, and let
+	// any follower end an expired hold.
 	holdMark = " #failoverd holds until "
 	// ownComment is the SQL for a comment without the mark, and clock that for ProxySQL's own time.
 	ownComment = "substr(comment, 1, instr(comment || '" + holdMark + "', '" + holdMark + "') - 1)"
 	clock      = "strftime('%s','now')"
-	// glance is the pause between two looks at the connections in use.
+	// glance is the pause between two polls of the connections in use.
 	glance = 5 * time.Millisecond
 )
 
-// Hold implements follow.Holder. It makes the writer OFFLINE_SOFT: open transactions go on, and other statements wait for a server.
-// Neither a hold nor its release opens a closed server, so they cannot undo a failover.
+// Hold implements follow.Holder. It sets the writer OFFLINE_SOFT: open transactions continue, and other statements wait for a server.
+// Neither a hold nor its release enables an OFFLINE_HARD server, so they cannot undo a failover.
 func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) (release func(context.Context) error, err error) {
 	named := c.only(product)
 	if len(named) == 0 || d.Products[product].Writer == nil {
@@ -55,18 +55,19 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 	return release, a.awaitIdle(ctx, g)
 }
 
+// hold returns the statement that sets the writer OFFLINE_SOFT and puts the hold's deadline into its comment.
 func (g group) hold() string {
 	return fmt.Sprintf("UPDATE mysql_servers SET status='%s', comment=%s || '%s' || (%s + %d) WHERE %s AND UPPER(status)<>'%s'",
 		offlineSoft, ownComment, holdMark, clock, wire.HoldLimit/time.Second, g.at(g.master), offlineHard)
 }
 
-// release takes the mark from a server, and opens it if it is still held.
+// release returns the statement that removes a server's hold mark, and sets it ONLINE if it is still held.
 func (g group) release(s address) string {
 	return fmt.Sprintf("UPDATE mysql_servers SET status=CASE status WHEN '%s' THEN '%s' ELSE status END, comment=%s "+
 		"WHERE %s AND instr(comment, '%s') > 0", offlineSoft, online, ownComment, g.at(s), holdMark)
 }
 
-// awaitIdle returns when no session uses a connection to the group's writer.
+// awaitIdle polls ProxySQL until no connection to the group's writer is in use. It fails if ctx ends first.
 func (a *admin) awaitIdle(ctx context.Context, g group) error {
 	query := fmt.Sprintf("SELECT ConnUsed FROM stats_mysql_connection_pool WHERE hostgroup=%d AND srv_host=%s AND srv_port=%d", g.id,
 		quote(g.master.host), g.master.port)
@@ -84,7 +85,7 @@ func (a *admin) awaitIdle(ctx context.Context, g group) error {
 	}
 }
 
-// mark is a row whose comment has the holdMark.
+// mark is a mysql_servers row whose comment has the holdMark, with the hold's deadline in Unix seconds.
 type mark struct {
 	in        table
 	hostgroup int
@@ -98,7 +99,8 @@ func heldUntil(comment string) (until int64, marked bool) {
 	return until, marked
 }
 
-// noteHolds gives the state held to the marked rows whose hold lasts. An end that is too far away is from before the clock was set back.
+// noteHolds sets the status held on marked rows whose hold has not expired. A deadline too far ahead counts as expired: the clock
+// was set back.
 func (a *admin) noteHolds(ctx context.Context, marks []mark) error {
 	if len(marks) == 0 {
 		return nil

@@ -12,16 +12,16 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// The states of a server in ProxySQL. SHUNNED is its own doing, and passes.
+// The states of a server in ProxySQL. ProxySQL sets SHUNNED itself, and only temporarily.
 const (
 	online      = "ONLINE"
 	offlineSoft = "OFFLINE_SOFT"
 	offlineHard = "OFFLINE_HARD"
-	// held is our own word for a writer that is OFFLINE_SOFT for a switchover.
+	// held is failoverd's own status for a writer that is OFFLINE_SOFT for a switchover.
 	held = "held"
 )
 
-// address is how ProxySQL knows a server.
+// address is a server's hostname and port in mysql_servers.
 type address struct {
 	host string
 	port int
@@ -29,16 +29,16 @@ type address struct {
 
 func (a address) String() string { return net.JoinHostPort(a.host, strconv.Itoa(a.port)) }
 
-// table is mysql_servers, or one of its copies: the state of each server, by hostgroup.
+// table is one copy of mysql_servers: the status of each server, by hostgroup.
 type table map[int]map[address]string
 
-// tables are the three layers of ProxySQL's configuration: what is edited, what is in force, and what it starts with.
+// tables has mysql_servers in ProxySQL's three configuration layers: memory (edited), runtime (active) and disk (loaded at start).
 type tables struct {
 	memory, runtime, disk table
 	marked                []mark // the rows of memory that a hold has marked
 }
 
-// group is a hostgroup and who belongs there.
+// group is the desired state of a ProxySQL hostgroup: the servers that it should have.
 type group struct {
 	product string
 	id      int
@@ -47,7 +47,8 @@ type group struct {
 	master  address // lags behind nobody
 }
 
-// wanted says who belongs where. A product without a writer gets none. Without readers its writer is read from.
+// wanted returns the desired servers of each hostgroup. A product without a writer gets an empty writer hostgroup, and one without
+// readers is read from its writer.
 func wanted(products map[string]Hostgroups, d *publish.Document) (groups []group, err error) {
 	for _, name := range slices.Sorted(maps.Keys(products)) {
 		p, known := d.Products[name]
@@ -75,8 +76,8 @@ func wanted(products map[string]Hostgroups, d *publish.Document) (groups []group
 	return groups, err
 }
 
-// withoutTaken leaves out products whose servers ProxySQL moves by itself: whichever is not read-only becomes a writer there,
-// an old master that comes back too.
+// withoutTaken drops the products that use one of ProxySQL's replication hostgroups. There any writable server becomes a writer,
+// including an old master that comes back.
 func withoutTaken(groups []group, taken []int) (left []group, err error) {
 	refused := map[string]bool{}
 	for _, g := range groups {
@@ -93,15 +94,15 @@ func withoutTaken(groups []group, taken []int) (left []group, err error) {
 
 func (g group) wants(s address) bool { return slices.Contains(g.servers, s) }
 
-// serves says whether a server of the group does what it is there for. A reader that a person drains stays so.
+// serves reports whether a desired server with this status needs no change. A reader that an operator drains counts as enabled.
 func (g group) serves(status string) bool {
 	return status != "" && status != offlineHard && (!g.writes || status != offlineSoft)
 }
 
-// closed says whether a server that is not in the config is left alone by clients. OFFLINE_SOFT would keep old connections.
+// closed reports whether a server with this status has no clients. OFFLINE_SOFT does not count: it keeps existing connections.
 func closed(status string) bool { return status == "" || status == offlineHard }
 
-// right says whether a table has the group as it should be.
+// right reports whether t has the group's desired servers enabled, and all others offline.
 func (g group) right(t table) bool {
 	for s, status := range t[g.id] {
 		if !g.wants(s) && !closed(status) {
@@ -111,7 +112,8 @@ func (g group) right(t table) bool {
 	return !slices.ContainsFunc(g.servers, func(s address) bool { return !g.serves(t[g.id][s]) })
 }
 
-// rightOnDisk is for what ProxySQL starts with. There no writer is open: it may have been away while the writer moved.
+// rightOnDisk reports whether the disk copy t is as desired. It must have no enabled writer: the writer may change while ProxySQL is
+// down.
 func (g group) rightOnDisk(t table) bool {
 	if !g.writes {
 		return g.right(t)
@@ -124,7 +126,7 @@ func (g group) rightOnDisk(t table) bool {
 	return !slices.ContainsFunc(g.servers, func(s address) bool { return t[g.id][s] == "" })
 }
 
-// differences says for people what will be another.
+// differences describes the pending changes for the log and for dry runs, one line each.
 func differences(now tables, groups []group, save bool) (changes []string) {
 	saved := true
 	for _, g := range groups {
@@ -150,7 +152,7 @@ func differences(now tables, groups []group, save bool) (changes []string) {
 	return changes
 }
 
-// saving are the statements that save the servers to disk, with no writer open.
+// saving returns the statements that save mysql_servers to disk, with all writers OFFLINE_HARD there.
 func saving(groups []group) []string {
 	var writers []string
 	for _, g := range groups {
@@ -162,8 +164,8 @@ func saving(groups []group) []string {
 		fmt.Sprintf("UPDATE disk.mysql_servers SET status='%s' WHERE hostgroup_id IN (%s)", offlineHard, strings.Join(writers, ", "))}
 }
 
-// edit brings mysql_servers nearer to what it should be. While a server that must not write is in force, no other is opened:
-// its connections are cut first. A server that is there keeps its settings.
+// edit returns the next statements that move mysql_servers towards the desired state. While an old writer is active, no new one is
+// enabled: the old one's connections are cut first. An existing server keeps its settings.
 func (g group) edit(now tables) (statements []string) {
 	memory, runtime := now.memory[g.id], now.runtime[g.id]
 	occupied := g.writes && slices.ContainsFunc(known(runtime), func(s address) bool { return !g.wants(s) && !closed(runtime[s]) })
@@ -192,8 +194,8 @@ func (g group) set(s address, status string) string {
 	return fmt.Sprintf("UPDATE mysql_servers SET status='%s' WHERE %s", status, g.at(s))
 }
 
-// open makes a server ONLINE. A writer opens only while no other is open, for another follower may be at work too. It loses its limit of
-// lag: a promoted server may still have a stopped link, and ProxySQL shuns a server whose lag is unknown.
+// open returns the statement that sets a server ONLINE. A writer is enabled only while no other is, because another follower may be
+// running too. Its lag limit is removed: a promoted server may still have stopped replication, and ProxySQL shuns a server of unknown lag.
 func (g group) open(s address) string {
 	if !g.writes {
 		return g.set(s, online)
@@ -202,7 +204,8 @@ func (g group) open(s address) string {
 		"(SELECT 1 FROM mysql_servers WHERE hostgroup_id=%d AND UPPER(status)<>'%s' AND NOT (%[2]s))", online, g.at(s), g.id, offlineHard)
 }
 
-// add makes a closed server with the settings of another one of the group, best of one that is open.
+// add returns the statement that inserts a server as OFFLINE_HARD. It copies the settings of another server of the group, preferably
+// an enabled one.
 func (g group) add(s address, memory map[address]string) string {
 	like := known(memory)
 	if len(like) == 0 {
@@ -228,10 +231,10 @@ func (g group) at(s address) string {
 	return fmt.Sprintf("hostgroup_id=%d AND hostname=%s AND port=%d", g.id, quote(s.host), s.port)
 }
 
-// quote writes a string as SQLite reads it, to which a backslash is a letter like others.
+// quote returns s as an SQLite string literal. SQLite has no backslash escapes.
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 
-// known are the servers of some states, in order.
+// known returns the addresses that occur in any of the status maps, sorted.
 func known(states ...map[address]string) []address {
 	all := map[address]bool{}
 	for _, of := range states {

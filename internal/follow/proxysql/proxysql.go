@@ -1,4 +1,4 @@
-// Package proxysql keeps the hostgroups of a running ProxySQL at the published config, by its admin interface.
+// Package proxysql updates the hostgroups of a running ProxySQL from the published config, through its admin interface.
 package proxysql
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Config is a ProxySQL and the hostgroups that belong to products.
+// Config is the proxysql section of a target: the admin interface, and the hostgroups of each product.
 type Config struct {
 	Admin    string                `yaml:"admin"` // host:port of the admin interface, or its unix socket
 	User     string                `yaml:"user"`
@@ -23,7 +23,7 @@ type Config struct {
 	Products map[string]Hostgroups `yaml:"products"`
 }
 
-// Hostgroups are those of one product. 0 is a hostgroup too.
+// Hostgroups are the ProxySQL hostgroup IDs of one product. They are pointers because 0 is a valid ID.
 type Hostgroups struct {
 	Writer  *int `yaml:"writer"`
 	Readers *int `yaml:"readers"` // nil when ProxySQL has none for them
@@ -69,20 +69,19 @@ func (c *Config) Check() (key, why string) {
 // Name implements follow.Sink.
 func (c *Config) Name() string { return "proxysql " + c.Admin }
 
-// LookAgain is how often ProxySQL is compared with the config. After a restart it has no writers until then, and lets
-// its clients wait.
+// LookAgain returns the resync interval. It is short: a restarted ProxySQL has no writers, and its clients wait, until the next sync.
 func (c *Config) LookAgain() time.Duration { return time.Second }
 
-// rounds are enough to close the old writers, open the new ones, save that, and see that it is so, also while holds begin and end.
+// rounds is enough to disable the old writers, enable the new ones, save and verify, even while holds begin and end.
 const rounds = 6
 
-// Sync implements follow.Sink. Whatever interrupts it, the next one goes on from what ProxySQL has then: each statement
-// leaves tables that may be loaded as they are. The admin interface has no transactions, for all its connections share one.
+// Sync implements follow.Sink. After any interruption the next Sync continues from ProxySQL's state: each statement leaves tables that are
+// safe to load. The admin interface has no usable transactions, because all its connections share one.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
 	return c.visit(ctx, d, c.Products, dry, true)
 }
 
-// Move implements follow.Mover. It leaves the disk to the Sync that follows: no writer is open there anyway.
+// Move implements follow.Mover. It leaves saving to disk to the next Sync: no writer is enabled on disk anyway.
 func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
 	named := c.only(products...)
 	if len(named) == 0 {
@@ -91,7 +90,7 @@ func (c *Config) Move(ctx context.Context, d *publish.Document, products []strin
 	return c.visit(ctx, d, named, false, false)
 }
 
-// only returns the hostgroups of those products that are this target's.
+// only returns the configured hostgroups of the named products. It skips those that this target does not have.
 func (c *Config) only(products ...string) map[string]Hostgroups {
 	named := map[string]Hostgroups{}
 	for _, name := range products {
@@ -102,7 +101,7 @@ func (c *Config) only(products ...string) map[string]Hostgroups {
 	return named
 }
 
-// visit brings the hostgroups of all products to d in the same rounds. A round reads each table once, and has one LOAD.
+// visit updates the products' hostgroups to d in shared rounds. Each round reads every table once and runs one LOAD.
 func (c *Config) visit(ctx context.Context, d *publish.Document, products map[string]Hostgroups, dry, save bool) (changes []string,
 	err error) {
 	a, err := c.connect(ctx)

@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// Lookup finds the addresses of a host, as net.Resolver's LookupNetIP does for "ip".
+// Lookup resolves a host name to its IP addresses, like net.Resolver.LookupNetIP for "ip".
 type Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 
-// System asks as this machine's other programs do.
+// System resolves a host name with the system's default resolver.
 func System(ctx context.Context, host string) ([]netip.Addr, error) {
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
@@ -21,7 +21,7 @@ func System(ctx context.Context, host string) ([]netip.Addr, error) {
 // lookupTimeout is short, because a new writer waits for the addresses of all other servers.
 const lookupTimeout = time.Second
 
-// Addresses are those of some hosts, or why they are not known.
+// Addresses maps each host name to its IP addresses, or to the error of its DNS lookup.
 type Addresses map[string]addresses
 
 type addresses struct {
@@ -29,10 +29,10 @@ type addresses struct {
 	err   error
 }
 
-// Of returns a host's addresses, at least one without an error.
+// Of returns a resolved host's IP addresses: at least one, unless there is an error.
 func (a Addresses) Of(host string) ([]netip.Addr, error) { return a[host].found, a[host].err }
 
-// Resolve finds the addresses of all hosts at the same time, within a second.
+// Resolve looks up the IP addresses of all hosts in parallel, within a second.
 func Resolve(ctx context.Context, hosts []string, lookup Lookup) Addresses {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -50,6 +50,7 @@ func Resolve(ctx context.Context, hosts []string, lookup Lookup) Addresses {
 	return out
 }
 
+// resolve returns the host's IP addresses that other machines can reach. An IP literal needs no lookup.
 func resolve(ctx context.Context, host string, lookup Lookup) ([]netip.Addr, error) {
 	if a, err := netip.ParseAddr(host); err == nil {
 		if a.Zone() != "" {

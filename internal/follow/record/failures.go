@@ -7,10 +7,10 @@ import (
 	"slices"
 )
 
-// Failures says why products are not up to date, by product.
+// Failures maps each product that could not be updated to its error.
 type Failures map[string]error
 
-// failuresShown keeps the error short when one cause stops a whole fleet. It goes into the log and into reports to the watchers.
+// failuresShown keeps the error short when all products fail for one cause. It goes into the log and into reports to the watchers.
 const failuresShown = 5
 
 // Err returns one error for all failures, or nil when there are none.

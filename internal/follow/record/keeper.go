@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Job is a zone and what it should have.
+// Job is the input of a DNS sync: the zone, the published config, and the DNS names of each product.
 type Job struct {
 	Zone     Zone
 	Document *publish.Document
@@ -19,8 +19,8 @@ type Job struct {
 	Lookup   Lookup
 }
 
-// Keeper keeps the records of one zone up to date. It remembers what it has compared, so changed products go first, and a comparison
-// that was cut short goes on where it stopped. The zero value is ready. Its methods must not be called at the same time.
+// Keeper keeps the records of one DNS zone up to date. It remembers what it has compared, so changed products go first and an interrupted
+// sync resumes where it stopped. The zero value is ready to use. It is not safe for concurrent use.
 type Keeper struct {
 	compared map[string]comparison // by product
 	// A round compares every product once. unchecked has those that the present round has not reached.
@@ -29,17 +29,17 @@ type Keeper struct {
 	version    uint64 // of the document of the last Sync
 }
 
-// comparison is what a product's records were last compared with.
+// comparison is the published product that its DNS records were last compared with, and whether their update failed.
 type comparison struct {
 	with   publish.Product
 	failed bool
 }
 
-// roundsApart is the least time between two rounds while new documents arrive. A repair publishes several in a second.
+// roundsApart is the least time between two full comparisons while new configs arrive. A repair publishes several in a second.
 const roundsApart = 10 * time.Second
 
-// Sync brings the records of all products up to date, or only looks when dry is true. It says what it changed, a line a record. What
-// fails for one product does not keep the others back.
+// Sync updates the DNS records of all products, or only compares them if dry is set. It returns one line for each changed record. A
+// failing product does not block the others.
 func (k *Keeper) Sync(ctx context.Context, job Job, dry bool) (changes []string, err error) {
 	if dry {
 		k = &Keeper{}
@@ -66,7 +66,7 @@ func (k *Keeper) Sync(ctx context.Context, job Job, dry bool) (changes []string,
 	return v.run(ctx, changed, unchecked, failed)
 }
 
-// Move is Sync for some products. It skips those that the job does not have.
+// Move updates the DNS records of the named products only. It skips those that the job does not have.
 func (k *Keeper) Move(ctx context.Context, job Job, products []string) (changes []string, err error) {
 	ours := slices.DeleteFunc(slices.Clone(products), func(name string) bool { return job.Products[name] == Names{} })
 	return k.begin(job, false).run(ctx, ours)

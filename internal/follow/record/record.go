@@ -1,11 +1,11 @@
-// Package record says which DNS records lead clients to a product's servers, and brings a zone up to date with them. How
-// records are read and written is up to the Zone.
+// Package record computes the DNS records that point clients to a product's servers, and updates a zone with them. A Zone implements the
+// reads and writes.
 //
-// The writer's name is a CNAME of the server's, or its address where it is known by that alone. The readers' name has the
+// The writer's name is a CNAME of the server's, or an address record if the server has no full name. The readers' name has the
 // addresses of all readers, and without any it leads to the writer. A name whose servers are not known keeps its records:
 // resolvers remember for long that a name does not exist.
 //
-// Beside a product's records there is a Stamp, which tells how new they are.
+// A TXT record beside them, the Stamp, names the config that they are from.
 package record
 
 import (
@@ -17,13 +17,13 @@ import (
 	"time"
 )
 
-// Names are what clients of a product ask for. Either may be empty.
+// Names are the DNS names under which clients reach a product's writer and readers. Either may be empty.
 type Names struct {
 	Writer  string `yaml:"writer"`
 	Readers string `yaml:"readers"`
 }
 
-// all returns the full names of a product: those that clients ask for, then that of the stamp.
+// all returns the product's fully qualified DNS names: writer, readers, then that of the Stamp.
 func (n Names) all() (names []string) {
 	for _, name := range []string{n.Writer, n.Readers} {
 		if name != "" {
@@ -33,10 +33,10 @@ func (n Names) all() (names []string) {
 	return append(names, stampName(n))
 }
 
-// Type is that of a record.
+// Type is a DNS record type.
 type Type string
 
-// The types that names of ours have. Others are left alone.
+// The record types that failoverd manages. It does not touch others.
 const (
 	A     Type = "A"
 	AAAA  Type = "AAAA"
@@ -44,7 +44,7 @@ const (
 	TXT   Type = "TXT" // of a stamp only
 )
 
-// Set is all that a name has of a type.
+// Set is a DNS record set: all records of one name and type.
 type Set struct {
 	Name   string // in lower case and with the dot at its end, as all names here
 	Type   Type
@@ -66,7 +66,7 @@ const DefaultTTL = 5 * time.Second
 
 const maxTTL = 24 * time.Hour
 
-// CheckTTL takes whole seconds, and 0 for the default.
+// CheckTTL returns why a TTL is invalid, or "". It accepts whole seconds, and 0 for the default.
 func CheckTTL(ttl time.Duration) (why string) {
 	if ttl < 0 || ttl > maxTTL || ttl%time.Second != 0 {
 		return fmt.Sprintf("is not a number of whole seconds from 1s to %s", maxTTL)
@@ -74,12 +74,12 @@ func CheckTTL(ttl time.Duration) (why string) {
 	return ""
 }
 
-// FullName is a name as Set has it.
+// FullName returns a DNS name in canonical form: lower case, with a trailing dot.
 func FullName(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) + "." }
 
 var namePattern = regexp.MustCompile(`^([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?\.)+$`)
 
-// Check looks at the products' names, which must all be inside of the zone; an empty zone is not known.
+// Check validates the products' DNS names, which must be inside zone unless that is empty. It returns the invalid key and the reason.
 func Check(products map[string]Names, zone string) (key, why string) {
 	if len(products) == 0 {
 		return "products", "is missing: say which names a product has, such as {shop: {writer: shop.db.example.net}}"

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Stamp tells from which config a product's records are. It is a TXT record beside them. Whoever changes the records
-// changes it too, provided that it is as it was read: a follower that knows less than another can never write over it.
+// Stamp is a TXT record that names the config from which a product's DNS records were written. Every update also replaces the stamp, by
+// compare-and-swap, so a follower with an older config can never overwrite newer records.
 type Stamp struct {
 	Epoch   uint64 // the product's
 	Version uint64 // the document's
@@ -18,22 +18,22 @@ const stampFormat = "failoverd epoch=%d version=%d"
 
 func (s Stamp) String() string { return fmt.Sprintf(stampFormat, s.Epoch, s.Version) }
 
-// After says whether s is from a newer config.
+// After reports whether s is from a newer config than other.
 func (s Stamp) After(other Stamp) bool {
 	return s.Epoch > other.Epoch || s.Epoch == other.Epoch && s.Version > other.Version
 }
 
-// set is the record of the stamp.
+// set returns the stamp as a TXT record set.
 func (s Stamp) set(n Names, ttl time.Duration) Set {
 	return Set{Name: stampName(n), Type: TXT, TTL: ttl, Values: []string{s.String()}}
 }
 
 const stampLabel = "_failoverd."
 
-// IsStamp says whether a name is that of a stamp. Only its TXT record matters, and of other names only the other types.
+// IsStamp reports whether a DNS name is that of a Stamp. Such a name uses only TXT records, and all other names never do.
 func IsStamp(name string) bool { return strings.HasPrefix(name, stampLabel) }
 
-// stampName is below a name of the product, because a CNAME has its name for itself.
+// stampName returns the DNS name of a product's Stamp. It is a subdomain, because a CNAME cannot share its name with other records.
 func stampName(n Names) string {
 	if n.Writer == "" {
 		return stampLabel + FullName(n.Readers)
@@ -41,7 +41,7 @@ func stampName(n Names) string {
 	return stampLabel + FullName(n.Writer)
 }
 
-// findStamp returns the stamp among the sets. A wildcard of the zone may show another text under its name.
+// findStamp finds and parses the product's Stamp in have. It ignores other text under that name, which a wildcard record may return.
 func findStamp(have []Set, n Names) (stamp Stamp, set Set, found bool) {
 	at := slices.IndexFunc(have, func(s Set) bool { return s.Name == stampName(n) && s.Type == TXT })
 	if at < 0 || len(have[at].Values) != 1 {

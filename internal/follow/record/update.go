@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Update brings the records of one product up to date. The last set of Add is the new stamp. The old stamp is the last set of Remove,
-// if the zone has one.
+// Update is the DNS change for one product. The last set of Add is the new Stamp; the last set of Remove is the old one, if there is one.
 type Update struct {
 	Remove, Add []Set
 
@@ -18,7 +17,7 @@ type Update struct {
 	urgent bool
 }
 
-// Stamps returns the stamp that the zone must have for the update, which is nil when it must have none, and the new one.
+// Stamps returns the Stamp record that the update expects in the zone (nil if there must be none), and the new one.
 func (u Update) Stamps() (expected *Set, next Set) {
 	if n := len(u.Remove); n > 0 && u.Remove[n-1].Type == TXT {
 		expected = &u.Remove[n-1]
@@ -30,7 +29,7 @@ func (u Update) equal(other Update) bool {
 	return slices.EqualFunc(u.Remove, other.Remove, Set.equal) && slices.EqualFunc(u.Add, other.Add, Set.equal)
 }
 
-// updateOf returns what turns the sets that a product has into those that it should have. It returns nil when nothing is to be done.
+// updateOf returns the Update that turns a product's record sets from have into want, or nil if none is needed.
 func updateOf(product string, n Names, have, want []Set, stamp Stamp, ttl time.Duration) (*Update, error) {
 	held, set, stamped := findStamp(have, n)
 	if held.Epoch > stamp.Epoch {
@@ -63,7 +62,7 @@ func updateOf(product string, n Names, have, want []Set, stamp Stamp, ttl time.D
 	return u, nil
 }
 
-// difference is pure. Names that nothing is wanted of, and stamps, are left alone.
+// difference returns the record sets to remove and to add to get from have to want. It ignores stamps, and names that are not in want.
 func difference(have, want []Set) (remove, add []Set) {
 	for _, h := range have {
 		ours := slices.ContainsFunc(want, func(w Set) bool { return w.Name == h.Name })

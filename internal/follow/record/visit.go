@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// visit compares some products with a zone, and changes what differs.
+// visit is the state of one sync: it compares products with their records in a DNS zone, and writes the differences.
 type visit struct {
 	Job
 	dry bool
@@ -24,13 +24,13 @@ type visit struct {
 	failures Failures
 }
 
-// tries is how often a change is planned anew when others change the same records at the same time.
+// tries limits how often an update is replanned after concurrent changes to the same records.
 const tries = 5
 
-// whileBusy is the pause before a request that the service has put off. It stays short, because a writer may wait for it.
+// whileBusy is the backoff for a throttled request. It is short, because a new writer may be waiting for the request.
 var whileBusy = retry.Backoff{First: 50 * time.Millisecond, Max: 400 * time.Millisecond}
 
-// run brings one group of products up to date after the other. It stops when the zone cannot be asked.
+// run updates the groups of products in order. It stops if the zone is unavailable.
 func (v *visit) run(ctx context.Context, groups ...[]string) (changes []string, err error) {
 	v.left = len(slices.Concat(groups...))
 	for _, products := range groups {
@@ -42,7 +42,7 @@ func (v *visit) run(ctx context.Context, groups ...[]string) (changes []string, 
 	return v.changes, v.failures.Err()
 }
 
-// bring writes a new epoch as soon as it finds an old one. Other updates wait until all products are read.
+// bring compares and updates the products' records. It writes a changed epoch at once, and other updates after all products are read.
 func (v *visit) bring(ctx context.Context, products []string) error {
 	var later []Update
 	err := v.compare(ctx, products, func(updates []Update) error {
@@ -62,7 +62,7 @@ func (v *visit) bring(ctx context.Context, products []string) error {
 	return v.write(ctx, later, tries)
 }
 
-// compare reads the names of the products once. After each request it calls found with the updates that have become known.
+// compare reads the products' records once. After each request it calls found with the updates that are known to be needed.
 func (v *visit) compare(ctx context.Context, products []string, found func([]Update) error) error {
 	var names []string
 	lastNameOf := map[string]string{} // a product can be judged when its last name is read
@@ -103,7 +103,7 @@ func (v *visit) compare(ctx context.Context, products []string, found func([]Upd
 
 func inZoneOrder(a, b string) int { return strings.Compare(SortKey(a), SortKey(b)) }
 
-// hosts returns the hosts whose addresses the products need.
+// hosts returns the host names whose IP addresses the products' records need.
 func (v *visit) hosts(products []string) (hosts []string) {
 	for _, product := range products {
 		for _, l := range leads(v.Document.Products[product], v.Products[product]) {
@@ -113,7 +113,7 @@ func (v *visit) hosts(products []string) (hosts []string) {
 	return hosts
 }
 
-// plan returns the updates that the products need, and finishes those that need none.
+// plan returns the updates that the products need, and marks those that need none as finished.
 func (v *visit) plan(products []string, read map[string]Entry, known Addresses) (updates []Update) {
 	for _, product := range products {
 		if u, err := v.updateFor(product, read, known); u != nil {
@@ -125,7 +125,7 @@ func (v *visit) plan(products []string, read map[string]Entry, known Addresses) 
 	return updates
 }
 
-// updateFor notes a host without an address as a failure, and goes on without that host.
+// updateFor returns the Update that one product needs, or nil. A host that does not resolve is recorded as a failure and left out.
 func (v *visit) updateFor(product string, read map[string]Entry, known Addresses) (*Update, error) {
 	p, n := v.Document.Products[product], v.Products[product]
 	var have, want []Set
@@ -144,7 +144,7 @@ func (v *visit) updateFor(product string, read map[string]Entry, known Addresses
 	return updateOf(product, n, have, want, Stamp{Epoch: p.Epoch, Version: v.Document.Version}, v.TTL)
 }
 
-// write makes the updates, in batches that the zone takes.
+// write sends the updates to the zone, in batches within its size limit.
 func (v *visit) write(ctx context.Context, updates []Update, tries int) error {
 	for len(updates) > 0 {
 		n := v.Zone.Limit().fit(updates)
@@ -173,8 +173,8 @@ func (v *visit) writeBatch(ctx context.Context, batch []Update, tries int) error
 	return nil
 }
 
-// afterRefusal reads the products of a batch again. If their records have changed, another follower was faster. If not, the zone does
-// not take one of the updates, and halving the batch finds it.
+// afterRefusal rereads the products of a refused batch and retries. If their records have changed, another follower was faster. Otherwise
+// the zone rejects one of the updates, and bisecting the batch finds it.
 func (v *visit) afterRefusal(ctx context.Context, batch []Update, refusal Refusal, tries int) error {
 	var products []string
 	for _, u := range batch {
@@ -204,13 +204,14 @@ func (v *visit) fail(product string, err error) {
 	}
 }
 
+// finish marks a product as done for this sync, and as failed if err is not nil.
 func (v *visit) finish(product string, err error) {
 	v.fail(product, err)
 	v.left--
 	v.done(product, v.failures[product] != nil)
 }
 
-// patiently repeats a request for as long as the service is busy, or until ctx ends.
+// patiently repeats a request with backoff while it returns ErrBusy, until ctx ends.
 func patiently(ctx context.Context, request func() error) error {
 	for pause := whileBusy.First; ; pause = whileBusy.Next(pause) {
 		if err := request(); !errors.Is(err, ErrBusy) || !retry.Sleep(ctx, retry.Jitter(pause)) {

@@ -11,13 +11,13 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// lead is a name and the servers that it is to lead to.
+// lead is a DNS name and the servers that it should point to.
 type lead struct {
 	name    string
 	servers []publish.Server
 }
 
-// leads are what a product's names are for. A name whose servers are not known is not among them.
+// leads returns the servers that each DNS name of a product should point to. It omits a name that has no servers.
 func leads(p publish.Product, n Names) (out []lead) {
 	if n.Writer != "" && p.Writer != nil {
 		out = append(out, lead{FullName(n.Writer), []publish.Server{*p.Writer}})
@@ -34,8 +34,8 @@ func leads(p publish.Product, n Names) (out []lead) {
 	return out
 }
 
-// alias returns the host name that the name can be a CNAME of, if there is one. A host name without a dot is none: it
-// means something only with the search list of the machine that asks.
+// alias returns the host that the name can be a CNAME of, if it has exactly one server with a full name. A host name without a dot
+// does not qualify: it depends on the client's search list.
 func (l lead) alias() (target string, ok bool) {
 	if len(l.servers) != 1 {
 		return "", false
@@ -47,7 +47,7 @@ func (l lead) alias() (target string, ok bool) {
 	return FullName(host), true
 }
 
-// hosts are those whose addresses are needed.
+// hosts returns the hosts whose IP addresses the name's records need: none for a CNAME.
 func (l lead) hosts() (out []string) {
 	if _, ok := l.alias(); ok {
 		return nil
@@ -58,8 +58,8 @@ func (l lead) hosts() (out []string) {
 	return out
 }
 
-// sets are the records of the name. The error says which hosts have no address: the sets are good all the same, and
-// without those.
+// sets returns the name's CNAME, or its A and AAAA records. The error lists hosts that did not resolve; the sets are valid without
+// them.
 func (l lead) sets(ttl time.Duration, known Addresses) ([]Set, error) {
 	short := strings.TrimSuffix(l.name, ".")
 	if target, ok := l.alias(); ok {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Zone is a service that has records.
+// Zone reads and changes the records of a DNS zone. The packages rfc2136 and route53 implement it.
 type Zone interface {
 	// Read returns an entry for each of the first names: for as many as one request covers, and for one at least. The names are
 	// sorted by SortKey.
@@ -18,22 +18,22 @@ type Zone interface {
 	Limit() Size
 }
 
-// Entry is what a zone has under one name.
+// Entry is the result of reading one DNS name: its record sets, or an error.
 type Entry struct {
 	Sets []Set // of the types of this package
 	// Err says why this name cannot be used. Other names can.
 	Err error
 }
 
-// Refusal is the error of a change that the zone did not make because of what was in it. A part of it may succeed.
+// Refusal is the error of a batch of updates that the zone rejected because of its content. A part of the batch may succeed alone.
 type Refusal struct{ Reason error }
 
 func (r Refusal) Error() string { return r.Reason.Error() }
 
-// ErrBusy says that the service asks for a pause. The same request may succeed later.
+// ErrBusy means that the DNS service throttled the request. It may succeed later.
 var ErrBusy = errors.New("the service is busy")
 
-// Size measures a change.
+// Size is the size of a batch of DNS updates, or the limit for one.
 type Size struct {
 	Sets, Records int
 	Chars         int // of all values, each with two quotes
@@ -50,7 +50,7 @@ func (s Size) plus(u Update) Size {
 	return s
 }
 
-// fit returns how many of the first updates stay within the limit. The first one always counts, because it cannot be divided.
+// fit returns how many leading updates fit within the limit s. The first always counts, because it cannot be split.
 func (s Size) fit(updates []Update) int {
 	var sum Size
 	for i, u := range updates {

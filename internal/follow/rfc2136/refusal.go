@@ -8,7 +8,7 @@ import (
 	"github.com/miekg/dns"
 )
 
-// refusal says why the server did not do what it was asked, and what to do about it.
+// refusal returns the error for a DNS response that refuses a request, with advice.
 func (s *session) refusal(answer *dns.Msg) error {
 	return fmt.Errorf("DNS server %s refuses with %s: %s", s.address(), code(answer), s.reason(answer))
 }
@@ -50,7 +50,7 @@ func (s *session) reason(answer *dns.Msg) string {
 	return "its own log may say why"
 }
 
-// apart tells how far the clocks are apart: a server that refuses for that sends its own time (RFC 8945, 5.2.3).
+// apart describes the clock skew to the DNS server, which sends its own time with a BADTIME error (RFC 8945, 5.2.3).
 func (s *session) apart(tsig *dns.TSIG) string {
 	raw, err := hex.DecodeString(tsig.OtherData)
 	if err != nil || len(raw) != 6 {

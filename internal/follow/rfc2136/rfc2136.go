@@ -1,5 +1,5 @@
-// Package rfc2136 keeps the names of all products in a DNS zone, by dynamic updates (RFC 2136) that are signed with a key
-// (TSIG, RFC 8945), as BIND, Knot, PowerDNS and Windows take them.
+// Package rfc2136 keeps the products' records in a DNS zone up to date, by dynamic updates (RFC 2136) signed with TSIG (RFC 8945). BIND,
+// Knot, PowerDNS and Windows accept them.
 package rfc2136
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Config is a zone, the server that takes updates for it, and the names in it.
+// Config is the dns section of a target: the zone, its primary server, the TSIG key and the DNS names of each product.
 type Config struct {
 	Server   string                  `yaml:"server"` // the primary, host or host:port
 	Zone     string                  `yaml:"zone"`
@@ -78,7 +78,7 @@ func (c *Config) Move(ctx context.Context, d *publish.Document, products []strin
 	return c.visit(ctx, d, func(job record.Job) ([]string, error) { return c.keeper.Move(ctx, job, products) })
 }
 
-// visit does some work on one connection, which ends with ctx.
+// visit connects to the DNS server and runs work with that connection as the job's Zone. The connection is closed when ctx ends.
 func (c *Config) visit(ctx context.Context, d *publish.Document, work func(record.Job) ([]string, error)) ([]string, error) {
 	s, err := c.dial(ctx)
 	if err != nil {

@@ -18,15 +18,14 @@ import (
 const (
 	askTimeout = 3 * time.Second // for one answer
 	fudge      = 300             // seconds that the clocks may differ (RFC 8945, 10)
-	// namesAtOnce is how many names are asked for before the first answer is read. Their questions fit into the socket's buffer.
+	// namesAtOnce is how many names are queried before the first response is read. Their queries fit into the socket's buffer.
 	namesAtOnce = 60
 )
 
-// updateLimit keeps an update below the 64 kB of a message, also with the longest names.
+// updateLimit keeps an update below the 64 kB limit of a DNS message, even with the longest names.
 var updateLimit = record.Size{Sets: 80, Records: 80, Chars: 16000}
 
-// session is one connection to the zone's server. Questions are signed as well: a server may show a zone of its own to
-// each key.
+// session is one TCP connection to the zone's primary server. Queries are signed too, because a server may show each key its own view.
 type session struct {
 	*Config
 	secret     string
@@ -48,8 +47,8 @@ func (c *Config) dial(ctx context.Context) (*session, error) {
 	return &session{Config: c, secret: secret, connection: connection, now: time.Now}, nil
 }
 
-// exchange sends all messages and then reads their answers, so that they cost one round trip together (RFC 7766, 6.2.1.1). The answers
-// are in the order of the messages. Those that are no refusals have a valid signature.
+// exchange sends all messages and then reads the responses, in one round trip (RFC 7766, 6.2.1.1). The responses are in the order of the
+// messages. All but refusals have a verified signature.
 func (s *session) exchange(ctx context.Context, messages ...*dns.Msg) ([]*dns.Msg, error) {
 	answers, err := s.pipeline(messages)
 	if err != nil {
@@ -110,7 +109,7 @@ func (s *session) pipeline(messages []*dns.Msg) ([]*dns.Msg, error) {
 	return answers, nil
 }
 
-// isRefusal is false for an answer that says that all is well, or that there is no such name.
+// isRefusal reports whether a DNS response has an error code other than NXDOMAIN.
 func isRefusal(answer *dns.Msg) bool {
 	return answer.Rcode != dns.RcodeSuccess && answer.Rcode != dns.RcodeNameError
 }
@@ -153,7 +152,7 @@ func (s *session) Read(ctx context.Context, names []string) ([]record.Entry, err
 	return entries, nil
 }
 
-// add puts a record into its set.
+// add adds a DNS record to the set of its name and type. It ignores types that failoverd does not manage.
 func add(sets []record.Set, name string, rr dns.RR) []record.Set {
 	of, value := record.Type(dns.TypeToString[rr.Header().Rrtype]), ""
 	switch rr := rr.(type) {
@@ -219,8 +218,8 @@ func (s *session) Change(ctx context.Context, updates []record.Update) error {
 	}
 }
 
-// kept looks whether the server has the CNAMEs that it took: it passes over one, without an error, where the name has other
-// records (RFC 2136, 3.4.2.2).
+// kept checks that the server has stored the CNAMEs that it accepted. It silently ignores one whose name has other records (RFC
+// 2136, 3.4.2.2).
 func (s *session) kept(ctx context.Context, aliases []record.Set) error {
 	var questions []*dns.Msg
 	for _, set := range aliases {

@@ -1,4 +1,4 @@
-// Package route53 keeps the names of all products in a zone of Amazon Route 53.
+// Package route53 keeps the products' DNS records in an Amazon Route 53 zone up to date.
 package route53
 
 import (
@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Config is a hosted zone and the names in it. The credentials are found as by all programs of AWS.
+// Config is the route53 section of a target: a hosted zone and the DNS names of each product. Credentials come from the AWS default chain.
 type Config struct {
 	Zone     string                  `yaml:"zone"` // its ID, Z…
 	TTL      time.Duration           `yaml:"ttl"`  // default record.DefaultTTL
@@ -21,7 +21,7 @@ type Config struct {
 	keeper record.Keeper
 }
 
-// lookAgain is long, because all programs of an account share its limit of requests.
+// lookAgain is long, because all programs of an AWS account share its request rate limit.
 const lookAgain = 5 * time.Minute
 
 var zonePattern = regexp.MustCompile(`^Z[0-9A-Z]{1,31}$`)
@@ -40,7 +40,7 @@ func (c *Config) Check() (key, why string) {
 // Name implements follow.Sink.
 func (c *Config) Name() string { return "route53 " + c.Zone }
 
-// LookAgain says how often the zone is to be compared when there is no news.
+// LookAgain returns how often the zone is synced without a new config.
 func (c *Config) LookAgain() time.Duration { return lookAgain }
 
 // Sync implements follow.Sink.

@@ -26,11 +26,11 @@ import (
 
 const (
 	connectTimeout = 3 * time.Second
-	// maxBackoff keeps the waits between attempts within the time of a visit.
+	// maxBackoff keeps the SDK's waits between attempts within the timeout of a sync.
 	maxBackoff = time.Second
-	// region is where Route 53 is signed for when no region is configured: it is in all of them.
+	// region is used to sign requests if no region is configured. Route 53 is global.
 	region = "us-east-1"
-	// pageSets is the most that one listing returns.
+	// pageSets is the most record sets that one listing returns.
 	pageSets = 300
 	// An account may send 50 requests at once, and then 10 a second (developer guide, "Throttling for Amazon Route 53 API requests").
 	// Two followers with this share leave a fifth to other programs.
@@ -41,7 +41,7 @@ const (
 // changes a second are limited too, and a large batch would use up what a moved writer needs.
 var batchLimit = record.Size{Sets: 100, Records: 1000, Chars: 32000}
 
-// zone is a hosted zone.
+// zone is a rate-limited client for one Route 53 hosted zone. It implements record.Zone.
 type zone struct {
 	client *route53.Client
 	id     string
@@ -79,12 +79,12 @@ func newZone(cfg aws.Config, id string) *zone {
 	return &zone{client: client, id: id, pace: rate.NewLimiter(requestsPerSecond, requestsAtOnce)}
 }
 
-// isBusy is true for Throttling and for PriorRequestNotComplete.
+// isBusy reports whether err is Route 53's Throttling or PriorRequestNotComplete.
 func isBusy(err error) bool {
 	return retry.IsErrorThrottles(retry.DefaultThrottles).IsErrorThrottle(err).Bool()
 }
 
-// ask sends a request when the pace allows it.
+// ask runs request when the rate limiter allows it. A throttled request returns record.ErrBusy.
 func (z *zone) ask(ctx context.Context, request func() error) error {
 	if err := z.pace.Wait(ctx); err != nil {
 		return fmt.Errorf("the target's timeout is over at %d requests a second: %w", requestsPerSecond,
@@ -97,7 +97,7 @@ func (z *zone) ask(ctx context.Context, request func() error) error {
 	return err
 }
 
-// Read implements record.Zone. It lists one page from the first name on, so the records of others between two names are skipped.
+// Read implements record.Zone. It lists one page, starting at the first name, so unrelated records between two pages are skipped.
 func (z *zone) Read(ctx context.Context, names []string) ([]record.Entry, error) {
 	var page *route53.ListResourceRecordSetsOutput
 	err := z.ask(ctx, func() (err error) {
@@ -125,6 +125,7 @@ func (z *zone) Read(ctx context.Context, names []string) ([]record.Entry, error)
 	return entries, nil
 }
 
+// entryOf converts the Route 53 record sets of one name. An alias or a routing policy makes the entry an error.
 func entryOf(name string, listed []types.ResourceRecordSet) (entry record.Entry) {
 	for _, found := range listed {
 		if !slices.Contains([]types.RRType{types.RRTypeA, types.RRTypeAaaa, types.RRTypeCname, types.RRTypeTxt}, found.Type) {
@@ -182,7 +183,7 @@ func (z *zone) Change(ctx context.Context, updates []record.Update) error {
 	return err
 }
 
-// isRefusal says whether the error may be about a part of the batch. A policy can deny single names.
+// isRefusal reports whether err may concern only a part of the batch. An IAM policy can deny single names.
 func isRefusal(err error) bool {
 	failed, answered := errors.AsType[smithy.APIError](err)
 	return answered && slices.Contains([]string{"InvalidChangeBatch", "InvalidInput", "AccessDenied"}, failed.ErrorCode())

@@ -15,7 +15,7 @@ const (
 	quietPoll = time.Minute
 	// silenceLimit is how long after the last heartbeat the stores are polled at the full rate again. One heartbeat may be missed.
 	silenceLimit = 2*publish.HeartbeatEvery + 200*time.Millisecond
-	// productFileRest is how long a store is not asked for the product's own file after only the file of all products could be read.
+	// productFileRest is the backoff for a product's own config file after only the file of all products could be read.
 	productFileRest = 10 * time.Minute
 )
 
@@ -42,14 +42,15 @@ func (s *Source) pollStore(ctx context.Context, name string, store object.Store)
 	}
 }
 
-// noteHeartbeat notes that a watcher which has a leader holds a request of this web server, and so would send the next config.
+// noteHeartbeat records a heartbeat: a watcher that has a leader is holding this web server's long poll, and would deliver the next
+// config.
 func (s *Source) noteHeartbeat() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.heartbeat = time.Now()
 }
 
-// awaitSilence returns when no watcher sends heartbeats, or at the time due. Without a config it does not wait.
+// awaitSilence blocks while watchers send heartbeats, at most until due. It returns at once if there is no config yet.
 func (s *Source) awaitSilence(ctx context.Context, due time.Time) {
 	for s.Head() != nil {
 		s.mu.Lock()
@@ -61,7 +62,7 @@ func (s *Source) awaitSilence(ctx context.Context, due time.Time) {
 	}
 }
 
-// storeFiles reads the config from one store.
+// storeFiles reads the published config from one object store.
 type storeFiles struct {
 	store    object.Store
 	products []string

@@ -2,19 +2,20 @@ package wire
 
 import "time"
 
-// AnnouncementsPath is where a follower that can hold connections asks each watcher for announced switchovers.
+// AnnouncementsPath is the URL path at which followers long-poll each watcher for announced switchovers.
 const AnnouncementsPath = "/v1/announcements"
 
 const (
 	// AnnouncementsPoll is the longest time that a watcher keeps an AnnouncementsRequest open.
 	AnnouncementsPoll = 25 * time.Second
-	// DrainLimit is how long a switchover waits for the followers' running work to end.
+	// DrainLimit is how long a switchover waits for the followers' open transactions to end.
 	DrainLimit = time.Second
-	// HoldLimit is the longest time that a follower holds connections for one switchover, whatever becomes of it.
+	// HoldLimit is the longest time that a follower holds connections for one switchover, whatever its outcome.
 	HoldLimit = 8 * time.Second
 )
 
-// AnnouncementsRequest waits for announcements that are newer than After. Whoever has such a request open is waited for by a switchover.
+// AnnouncementsRequest is a follower's long poll for switchover announcements newer than After. A switchover waits for every follower that
+// has one open.
 type AnnouncementsRequest struct {
 	// ID is that of the follower's Report.
 	ID string `json:"id"`
@@ -28,13 +29,13 @@ type AnnouncementsRequest struct {
 	Ready []uint64 `json:"ready,omitempty"`
 }
 
-// AnnouncementsReply is empty when nothing was announced within AnnouncementsPoll.
+// AnnouncementsReply is the response to an AnnouncementsRequest. It is empty if nothing was announced within AnnouncementsPoll.
 type AnnouncementsReply struct {
 	Announcements []Announcement `json:"announcements,omitempty"`
 }
 
-// Announcement says that a product's master is about to become read-only, or that it stays after all. It names no server, so it
-// needs no signature: only the published config moves a writer.
+// Announcement tells followers that a product's master is about to become read-only for a switchover, or withdraws that. It names no
+// server, so it needs no signature: only the published config changes a writer.
 type Announcement struct {
 	// Number grows with each announcement of one watcher.
 	Number  uint64 `json:"number"`

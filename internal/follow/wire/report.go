@@ -1,19 +1,19 @@
-// Package wire has what a follower on a web server tells the leading watcher, as the API carries it.
+// Package wire has the JSON messages between followers on web servers and the watchers: status reports and switchover announcements.
 package wire
 
 import "time"
 
-// Path is where a watcher takes reports.
+// Path is the URL path at which followers post a Report to a watcher.
 const Path = "/v1/followers"
 
-// IDHeader has Report.ID in the requests for the config, so that a watcher can tell the followers apart.
+// IDHeader carries Report.ID in requests for the config, so that a watcher can distinguish followers.
 const IDHeader = "Failoverd-Follower"
 
-// Every is how often a follower reports when nothing happens.
+// Every is how often a follower sends a Report when nothing changes.
 const Every = 20 * time.Second
 
-// Report is what a follower says of itself. Ages are milliseconds as the web server's machine
-// measured them: no two machines' clocks are compared.
+// Report is a follower's status: which config it has applied. Ages are in milliseconds by the web server's own clock, so no two machines'
+// clocks are compared.
 type Report struct {
 	// ID tells followers apart that share a certificate and an address. It stays the same across restarts.
 	ID string `json:"id"`
@@ -37,7 +37,7 @@ type Report struct {
 	Refused string `json:"refused,omitempty"`
 }
 
-// Reload is one try to bring a target to a document.
+// Reload is the result of one attempt to apply a config to a target.
 type Reload struct {
 	Target  string `json:"target"`
 	Version uint64 `json:"version"` // of the document

@@ -13,10 +13,11 @@ import (
 	"syscall"
 )
 
-// Memory returns the bytes that this process and its children can use without swapping: what the kernel calls available, or the
-// lowest limit of its control groups. It returns 0 on a system that does not say.
+// Memory returns the bytes that this process and its children can use without swapping: the lowest of the kernel's MemAvailable
+// and the cgroup limits. It returns 0 if the system reports neither.
 func Memory() int64 { return memoryIn(os.DirFS("/")) }
 
+// memoryIn returns the available memory in bytes, from the /proc and /sys files under root.
 func memoryIn(root fs.FS) (least int64) {
 	bound := func(bytes int64) {
 		if bytes > 0 && (least == 0 || bytes < least) {
@@ -72,7 +73,7 @@ func Disk(dir string) (int64, error) {
 	}
 }
 
-// Space is the room of a file system in bytes, as df counts it: blocks that are reserved for root are in neither number.
+// Space is the free and total bytes of a file system, as df counts them: blocks reserved for root are in neither number.
 type Space struct{ Free, Size int64 }
 
 // SpaceOf returns the space of the file system that holds a file or directory.

@@ -1,5 +1,5 @@
-// Package cause gives the errors of Go's network packages and of the AWS SDK a text of one line for people. The original error
-// stays behind it, for errors.Is and errors.As.
+// Package cause rewrites the errors of Go's network packages and of the AWS SDK as one readable line. The original error stays wrapped,
+// for errors.Is and errors.As.
 package cause
 
 import (
@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// Plain returns err with plain words for a deadline that has passed and for a failed connect. It returns any other error, and nil,
-// as it is.
+// Plain rewrites Go's wording for timeouts and dial errors in err's text, such as "context deadline exceeded". Any other error, and nil,
+// is returned unchanged.
 func Plain(err error) error {
 	if err == nil {
 		return nil
@@ -31,8 +31,8 @@ var (
 	goDial     = regexp.MustCompile(`dial tcp (\S+): (?:connect: )?`)
 )
 
-// OfRequest returns the error of an HTTP client or of the AWS SDK without the layers that it has passed, such as
-// "10.0.0.9:9000: connection refused". It returns nil for nil.
+// OfRequest shortens an error of an HTTP client or of the AWS SDK to its root cause, such as "10.0.0.9:9000: connection refused". It
+// returns nil for nil.
 func OfRequest(err error) error {
 	if err == nil {
 		return nil
@@ -54,9 +54,10 @@ type (
 	}
 )
 
-// metadataService is the last place where the SDK looks for credentials.
+// metadataService is the EC2 instance metadata service, the last place where the AWS SDK looks for credentials.
 const metadataService = "ec2imds"
 
+// requestText returns the root cause of an HTTP or AWS SDK error as one line.
 func requestText(err error) string {
 	if operation, ok := errors.AsType[operationError](err); ok {
 		err = operation.Unwrap()
@@ -78,7 +79,8 @@ func requestText(err error) string {
 	return strings.ReplaceAll(err.Error(), "\n", "; ")
 }
 
-// networkText leaves out the system call and the addresses. The local port changes, and the same fault should read the same.
+// networkText returns a network error's text without the system call and the addresses. The local port varies, and the same fault should
+// read the same.
 func networkText(err error) string {
 	if call, ok := errors.AsType[*os.SyscallError](err); ok {
 		return call.Err.Error()
@@ -89,7 +91,7 @@ func networkText(err error) string {
 	return err.Error()
 }
 
-// WithText returns an error that reads as text and wraps err.
+// WithText returns an error that wraps err and has text as its message.
 func WithText(err error, text string) error { return &reworded{text, err} }
 
 type reworded struct {

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// SystemClient is the client file for all users of a machine.
+// SystemClient is the machine-wide configuration file of the command-line client.
 const SystemClient = "/etc/failoverd/client.yaml"
 
-// Client is client.yaml: where the command line finds the watchers, and the certificate that it shows them.
+// Client is client.yaml: the watchers' addresses and the client certificate for the command line.
 type Client struct {
 	Endpoints []string `yaml:"endpoints"`
 	CA        string   `yaml:"ca"`
@@ -19,8 +19,8 @@ type Client struct {
 	Key       string   `yaml:"key"`
 }
 
-// FindClient returns the path of the client file: the one that FAILOVERD_CLIENT names, else the user's own if it is there, else
-// system if it may be there. It returns "" for none.
+// FindClient returns the path of client.yaml: $FAILOVERD_CLIENT, else the user's own file if it exists, else system unless that is known
+// to be missing. It returns "" if there is none.
 func FindClient(env func(string) string, system string) string {
 	if named := env("FAILOVERD_CLIENT"); named != "" {
 		return named
@@ -39,7 +39,7 @@ func FindClient(env func(string) string, system string) string {
 	return ""
 }
 
-// LoadClient reads a client file. Every key may be missing.
+// LoadClient reads client.yaml. All keys are optional.
 func LoadClient(path string) (Client, error) {
 	var c Client
 	_, err := load(path, &c) // a warning would be repeated by every command

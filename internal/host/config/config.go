@@ -10,7 +10,7 @@ import (
 	"net/url"
 )
 
-// Config is the file. Relative paths in it are relative to its directory.
+// Config is a watcher's configuration file. Relative paths in it start at its directory.
 type Config struct {
 	// ID names this watcher; it must be one of Watchers on the first start.
 	ID string `yaml:"id"`
@@ -39,13 +39,13 @@ type Config struct {
 	Warnings []error `yaml:"-"`
 }
 
-// Raft is where the watchers speak to each other.
+// Raft has the addresses on which a watcher talks to its Raft peers.
 type Raft struct {
 	Bind      string `yaml:"bind"`      // host:port
 	Advertise string `yaml:"advertise"` // host:port, Bind when empty
 }
 
-// API is where operators, followers and the other watchers' views come in.
+// API has the addresses of a watcher's HTTP API, for operators, followers and the other watchers.
 type API struct {
 	Bind      string `yaml:"bind"`      // host:port
 	Advertise string `yaml:"advertise"` // https://host:port
@@ -53,21 +53,21 @@ type API struct {
 	Checks string `yaml:"checks"`
 }
 
-// Watcher is one founding member.
+// Watcher is one of the initial members of the Raft cluster.
 type Watcher struct {
 	ID   string `yaml:"id"`
 	Raft string `yaml:"raft"` // host:port
 	API  string `yaml:"api"`  // https://host:port
 }
 
-// TLS are the files that `failoverd tls ca` and `failoverd tls cert` make.
+// TLS has the paths of the CA, certificate and key, as `failoverd tls ca` and `failoverd tls cert` create them.
 type TLS struct {
 	CA   string `yaml:"ca"`
 	Cert string `yaml:"cert"`
 	Key  string `yaml:"key"`
 }
 
-// MySQL are the accounts for the servers; `failoverd grants` prints how to create them.
+// MySQL has the accounts and TLS settings for the MySQL servers. `failoverd grants` prints how to create the accounts.
 type MySQL struct {
 	Probe       Account `yaml:"probe"`
 	Control     Account `yaml:"control"`
@@ -81,7 +81,7 @@ type MySQL struct {
 	Clone          Clone `yaml:"clone"`
 }
 
-// What is verified of a certificate, in MySQL's words (--ssl-mode).
+// How a MySQL server's certificate is verified, as in --ssl-mode.
 const (
 	// VerifyIdentity, the default: the authority signed it, and for this very host.
 	VerifyIdentity = "identity"
@@ -99,10 +99,10 @@ func checkVerify(verify, ca string) error {
 	return nil
 }
 
-// maxReplicationPassword is the longest that CHANGE REPLICATION SOURCE takes (error 3056).
+// maxReplicationPassword is the longest password that CHANGE REPLICATION SOURCE accepts (error 3056).
 const maxReplicationPassword = 32
 
-// checkReplicationPassword looks at the secret where it can be read from here.
+// checkReplicationPassword rejects a password that is too long for replication. It skips a secret that this process cannot read.
 func checkReplicationPassword(s Secret) error {
 	if password, err := s.Read(); err == nil && len(password) > maxReplicationPassword {
 		return fmt.Errorf("the password has %d characters: a replica can log in to its source with %d at most (CHANGE REPLICATION "+
@@ -112,13 +112,13 @@ func checkReplicationPassword(s Secret) error {
 	return nil
 }
 
-// Clone bounds what the rebuild of a server takes from its donor, MiB/s; 0 is no bound.
+// Clone limits the bandwidth that a rebuild by CLONE takes from its donor, in MiB/s; 0 is unlimited.
 type Clone struct {
 	DataRate    int `yaml:"dataRate"`    // read from disk
 	NetworkRate int `yaml:"networkRate"` // sent
 }
 
-// maxCloneRate is the most that MySQL takes (manual, "clone_max_data_bandwidth"), MiB/s.
+// maxCloneRate is the highest rate that MySQL accepts (manual, "clone_max_data_bandwidth"), in MiB/s.
 const maxCloneRate = 1 << 20
 
 // Account is a MySQL account.
@@ -127,13 +127,13 @@ type Account struct {
 	Password Secret `yaml:"password"`
 }
 
-// S3 are the credentials for the store; when empty, the SDK's own chain is used.
+// S3 has the credentials for an S3 store. If they are empty, the AWS SDK's default chain is used.
 type S3 struct {
 	AccessKey Secret `yaml:"accessKey"`
 	SecretKey Secret `yaml:"secretKey"`
 }
 
-// Signing are the keys of the published file.
+// Signing has the key files that sign and verify the published config.
 type Signing struct {
 	// Key is the PEM file with the private key, the same on every watcher.
 	Key string `yaml:"key"`
@@ -141,13 +141,13 @@ type Signing struct {
 	Trust []string `yaml:"trust"`
 }
 
-// Log is how to log.
+// Log has the level and format of the log.
 type Log struct {
 	Level string `yaml:"level"` // debug, info, warn or error; info when empty
 	JSON  bool   `yaml:"json"`
 }
 
-// Load reads and checks the file. Its error names the line at fault.
+// Load reads and validates a watcher's configuration file. Its error names the faulty line.
 func Load(path string) (Config, error) {
 	var c Config
 	warnings, err := load(path, &c)
@@ -182,6 +182,7 @@ func (c *Config) paths() []*string {
 	return paths
 }
 
+// check validates the configuration and fills in defaults. place is the YAML path of the first invalid value.
 func (c *Config) check() (place string, err error) {
 	if place, err := missing([]need{
 		{"$.id", c.ID, "a name for this watcher, such as w1"},

@@ -41,13 +41,13 @@ type Dump struct {
 	Warnings []error `yaml:"-"`
 }
 
-// DumpServer is the server that is copied.
+// DumpServer is the MySQL server that a dump service backs up.
 type DumpServer struct {
 	Name string `yaml:"name"` // as in the inventory
 	Addr string `yaml:"addr"` // host:port
 }
 
-// DumpMySQL is the account for it; `failoverd grants --dump` prints how to create it.
+// DumpMySQL has the dump service's MySQL account and TLS settings. `failoverd grants --dump` prints how to create the account.
 type DumpMySQL struct {
 	User     string `yaml:"user"`
 	Password Secret `yaml:"password"`
@@ -57,13 +57,13 @@ type DumpMySQL struct {
 	Verify string `yaml:"verify"`
 }
 
-// DumpWatchers are where the watchers' APIs are, and the certificate to show them.
+// DumpWatchers has the watchers' API addresses and the dump service's client certificate.
 type DumpWatchers struct {
 	Endpoints []string `yaml:"endpoints"` // https://host:port
 	TLS       TLS      `yaml:"tls"`
 }
 
-// DumpStore is one place for copies.
+// DumpStore is one object store for backups.
 type DumpStore struct {
 	Name string `yaml:"name"`
 	// URL is s3://BUCKET/PREFIX?region=…&endpoint=… or file:///DIR.
@@ -73,9 +73,8 @@ type DumpStore struct {
 	ObjectLock ObjectLock `yaml:"objectLock"`
 }
 
-// ObjectLock is the retention of S3's object lock that snapshots, their data and the
-// binary log get. The bucket needs versions and object lock, and a lifecycle rule that
-// removes noncurrent versions: what retention sweeps away stays until its days are over.
+// ObjectLock is the S3 Object Lock retention for snapshots, their data and the binary log. The bucket needs versioning, Object Lock, and a
+// lifecycle rule that removes noncurrent versions: a deleted backup stays until its lock expires.
 type ObjectLock struct {
 	// Mode is "compliance", which cannot be lifted, or "governance", which a special permission lifts. Nothing is locked
 	// when it is empty.
@@ -83,7 +82,7 @@ type ObjectLock struct {
 	Days int    `yaml:"days"`
 }
 
-// Encryption is by age (age-encryption.org).
+// Encryption has the keys for encrypting backups with age (age-encryption.org).
 type Encryption struct {
 	// Recipients are public keys, "age1…". Left out, they are those of the policy in the stores and that of the identity.
 	Recipients []string `yaml:"recipients"`
@@ -100,20 +99,20 @@ type Retention struct {
 	Daily  *time.Duration `yaml:"daily"`
 }
 
-// orDefaults returns the retention of backups that have no stored policy yet.
+// orDefaults returns the three retention periods, with the defaults for unset ones. Those apply while no policy is stored.
 func (r Retention) orDefaults() (all, hourly, daily time.Duration) {
 	const day = 24 * time.Hour
 	return *cmp.Or(r.All, new(day)), *cmp.Or(r.Hourly, new(7*day)), *cmp.Or(r.Daily, new(30*day))
 }
 
-// Ship says when a segment of the binary log is closed and stored.
+// Ship configures binary log shipping: after what time or size a segment is closed and stored.
 type Ship struct {
 	// Every is the longest that a transaction waits; a negative one ships nothing.
 	Every time.Duration `yaml:"every"`
 	Bytes int64         `yaml:"bytes"`
 }
 
-// Base says how often a physical base is taken by CLONE, and with what.
+// Base configures physical backups by CLONE: how often they are taken, with which mysqld and in which directory.
 type Base struct {
 	Every time.Duration `yaml:"every"` // 0: only on request
 	// Mysqld receives the clone, and must be of the server's version. When empty, it is that of drills.
@@ -122,7 +121,7 @@ type Base struct {
 	Dir string `yaml:"dir"`
 }
 
-// Drill says how often a restore is rehearsed, and with what.
+// Drill configures test restores: how often they run, with which mysqld and in which directory.
 type Drill struct {
 	Every time.Duration `yaml:"every"` // 0: only on request
 	// Mysqld is the program that is started for it, the one on PATH when empty.
@@ -131,13 +130,13 @@ type Drill struct {
 	Dir string `yaml:"dir"`
 }
 
-// Scrub says how often everything is read again and compared with the stored copy.
+// Scrub configures how often all data is read again and compared with the backup.
 type Scrub struct {
 	Every time.Duration `yaml:"every"` // 0: never
 }
 
-// Restore is the account with which the service fills an empty server of the chain when no server can be cloned. It needs what
-// root has. Without it no server is filled by itself.
+// Restore has the MySQL account with which the dump service restores a backup to an empty server when none can be cloned. It needs root's
+// privileges. Without it no server is restored automatically.
 type Restore struct {
 	User     string `yaml:"user"`
 	Password Secret `yaml:"password"`
@@ -155,10 +154,10 @@ const (
 	DefaultLoaders   = 4
 )
 
-// minEvery bounds how often snapshots may be taken.
+// minEvery is the shortest allowed interval between snapshots.
 const minEvery = 10 * time.Second
 
-// LoadDump reads and checks the file. Its error names the line at fault.
+// LoadDump reads and validates a dump service's configuration file. Its error names the faulty line.
 func LoadDump(path string) (Dump, error) {
 	c := defaultDump()
 	warnings, err := load(path, &c)
@@ -171,7 +170,7 @@ func LoadDump(path string) (Dump, error) {
 
 func (c *Dump) addresses() []string { return c.Watchers.Endpoints }
 
-// defaultDump is what holds where the file says nothing.
+// defaultDump returns the default configuration of a dump service.
 func defaultDump() Dump {
 	return Dump{Every: DefaultEvery, Workers: DefaultWorkers, Ship: Ship{Every: DefaultShipEvery, Bytes: DefaultShipBytes},
 		Scrub: Scrub{Every: DefaultScrub}, Restore: Restore{Workers: DefaultLoaders}}
@@ -259,7 +258,7 @@ func (c *Dump) checkStores() (place string, err error) {
 	return "", nil
 }
 
-// maxLockDays is a century. A longer lock is probably a typing error, and it could not be undone.
+// maxLockDays limits the S3 Object Lock to a century. A longer lock is probably a typing error, and could not be undone.
 const maxLockDays = 36500
 
 func (l ObjectLock) check(url string) (place string, err error) {
@@ -278,7 +277,7 @@ func (l ObjectLock) check(url string) (place string, err error) {
 	return "", nil
 }
 
-// checkRetention refuses a step that keeps nothing because the step before it is longer. That is what "6m" for six months gives.
+// checkRetention rejects a retention tier that keeps nothing because the tier before it is longer, as with "6m" meant as six months.
 func (c *Dump) checkRetention() (place string, err error) {
 	const units = "The unit m means minutes: six months are 4320h. 0s switches the step off"
 	switch all, hourly, daily := c.Retention.orDefaults(); {

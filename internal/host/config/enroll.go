@@ -11,7 +11,7 @@ type Enroll struct {
 	Dump Account `yaml:"dump"`
 }
 
-// Given reports whether hosts can enroll.
+// Given reports whether enrollment of hosts is configured.
 func (e Enroll) Given() bool { return e != Enroll{} }
 
 func (e Enroll) check() (place string, err error) {

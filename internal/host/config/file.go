@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/yamlfile"
 )
 
-// file is a configuration as a person writes it, in YAML.
+// file is a YAML configuration that load can read: Config, Dump or Client.
 type file interface {
 	// paths are those in it, which are relative to the directory that it is in.
 	paths() []*string
@@ -19,7 +19,7 @@ type file interface {
 	check() (place string, err error)
 }
 
-// load reads and checks a file into c, which holds the defaults. The warnings are about values that may not be what was meant.
+// load reads a YAML file into c, which holds the defaults, and validates it. The warnings are about values that may be mistakes.
 func load(path string, c file) (warnings []error, err error) {
 	text, err := textfile.Read(path)
 	if err != nil {
@@ -48,8 +48,8 @@ func load(path string, c file) (warnings []error, err error) {
 	return warnings, nil
 }
 
-// ResolveAddress returns a value that is host:port, a URL or a path. It makes a relative path absolute, starting at dir.
-// A relative path is known by its slash, as in ./admin.sock.
+// ResolveAddress makes a relative path absolute, starting at dir, and returns host:port or a URL unchanged. A relative path must contain a
+// slash, as in ./admin.sock.
 func ResolveAddress(dir, address string) string {
 	if filepath.IsAbs(address) || !strings.Contains(address, "/") || strings.Contains(address, ":") {
 		return address
@@ -67,10 +67,10 @@ func ResolveAddresses(dir string, addresses []string) {
 	}
 }
 
-// need is a value that must be given.
+// need is a mandatory setting: its YAML path, its value, and a description for the error.
 type need struct{ place, value, what string }
 
-// missing names the first of them that is not.
+// missing returns the YAML path and an error for the first mandatory setting that is empty.
 func missing(needs []need) (place string, err error) {
 	for _, n := range needs {
 		if n.value == "" {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Hook is a command that the watcher that leads runs at a moment of a promotion.
+// Hook is a command that the leading watcher runs before or after a promotion, or when one fails.
 type Hook struct {
 	Name   string `yaml:"name"`
 	Moment string `yaml:"moment"` // before, after or failed
@@ -23,11 +23,11 @@ type Hook struct {
 
 const (
 	hookTimeout = 5 * time.Second
-	// hookMost is far below the time after which a watcher takes itself for stuck.
+	// hookMost is far below the time after which a watcher considers itself stalled.
 	hookMost = time.Minute
 )
 
-// What a hook may be for.
+// The valid values of Hook.Moment and Hook.Kinds.
 var (
 	Moments    = []string{"before", "after", "failed"}
 	Promotions = []string{"failover", "switchover"}

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// Notify is a receiver of messages.
+// Notify configures one receiver of notifications: a webhook, Slack, PagerDuty or Alertmanager.
 type Notify struct {
 	Name string `yaml:"name"`
 	// URL is where messages are sent to. Whoever knows it can often write there, so it is a secret.
@@ -24,14 +24,14 @@ type Notify struct {
 	Secret Secret `yaml:"secret"`
 }
 
-// Formats are those of the bodies, and News the kinds of news: what nobody planned first, and Planned after it.
+// Formats are the valid values of Notify.Format. News (unplanned events) and Planned are those of Notify.News.
 var (
 	Formats = []string{"json", "slack", "pagerduty", "alertmanager"}
 	News    = []string{"failover", "skipped", "attention", "quarantine", "copies", "watcher"}
 	Planned = []string{"switchover", "maintenance"}
 )
 
-// CheckURL says whether messages can be sent to an address. Its error does not repeat it.
+// CheckURL returns an error unless address is an http or https URL. The error does not quote it, because it is a secret.
 func CheckURL(address string) error {
 	u, err := url.Parse(address)
 	if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Hostname() == "" {

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// Panel says how people log in to the control panel, in addition to links and certificates.
+// Panel configures single sign-on for the control panel, in addition to login links and certificates.
 type Panel struct {
 	OIDC OIDC `yaml:"oidc"`
 }
 
-// OIDC is the login service of a company (OpenID Connect). Without an issuer there is none.
+// OIDC configures login through an OpenID Connect provider. It is off if Issuer is empty.
 type OIDC struct {
 	Issuer       string   `yaml:"issuer"` // https://…
 	ClientID     string   `yaml:"clientID"`
@@ -28,7 +28,7 @@ type OIDC struct {
 	Grants  []Grant       `yaml:"grants"`
 }
 
-// Grant gives people with a value of the claim a role.
+// Grant gives a panel role to users whose OIDC claim has this value.
 type Grant struct {
 	Value string `yaml:"value"`
 	Role  string `yaml:"role"` // viewer, operator or admin
@@ -36,7 +36,7 @@ type Grant struct {
 	Products []string `yaml:"products"`
 }
 
-// panelRoles are those of journal.Roles.
+// panelRoles are the roles that a Grant can give, as in journal.Roles.
 var panelRoles = []string{"viewer", "operator", "admin"}
 
 func (o *OIDC) check() (place string, err error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
-// Secret says where a secret is. The secret itself is never in the file.
+// Secret refers to a secret in a file, an environment variable or a systemd credential. The configuration never holds the secret itself.
 type Secret struct {
 	File string `yaml:"file"`
 	// Env is the name of an environment variable.
@@ -22,7 +22,7 @@ type Secret struct {
 	byHand string
 }
 
-// UnmarshalYAML refuses a secret that stands in the file itself, without repeating it.
+// UnmarshalYAML rejects a secret that is written inline, without quoting it in the error.
 func (s *Secret) UnmarshalYAML(unmarshal func(any) error) error {
 	var text string
 	if err := unmarshal(&text); err == nil {
@@ -38,10 +38,10 @@ func (s *Secret) UnmarshalYAML(unmarshal func(any) error) error {
 	return nil
 }
 
-// Paths are the files in it, for whoever resolves relative ones.
+// Paths returns pointers to the secret's file paths, so that the caller can make relative ones absolute.
 func (s *Secret) Paths() []*string { return []*string{&s.File, &s.byHand} }
 
-// Check refuses more than one place, and none when the secret is needed.
+// Check returns an error if more than one source is set, or if none is set and needed is true.
 func (s Secret) Check(needed bool) error {
 	given := 0
 	for _, v := range []string{s.File, s.Env, s.Credential} {
@@ -58,11 +58,10 @@ func (s Secret) Check(needed bool) error {
 	return nil
 }
 
-// Given says whether there is a secret to read.
+// Given reports whether a source of the secret is configured.
 func (s Secret) Given() bool { return s != Secret{} }
 
-// Read returns the secret, without the newline at the end of a file. Its errors
-// say where it was looked for.
+// Read returns the secret, without a file's trailing newline. Its errors name the source that was tried.
 func (s Secret) Read() (string, error) {
 	switch {
 	case s.File != "":

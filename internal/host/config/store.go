@@ -5,10 +5,10 @@ import (
 	"regexp"
 )
 
-// FirstStore is the name of the store that has none in the file, in metrics and in status.
+// FirstStore is the name, in metrics and status, of the unnamed store of the key "store".
 const FirstStore = "store"
 
-// Store is a place for the published config.
+// Store is a named object store for the published config.
 type Store struct {
 	Name string `yaml:"name"`
 	// URL is s3://BUCKET/PREFIX?region=…&endpoint=… or file:///DIR.
@@ -16,10 +16,10 @@ type Store struct {
 	S3  S3     `yaml:"s3"`
 }
 
-// storeName is what a store may be called: it is a metric's label and an argument.
+// storeName matches a valid store name, which is used as a metric label and a command argument.
 var storeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
 
-// CheckStores names the first thing wrong in a list of stores, and its place below the list.
+// CheckStores validates a list of stores. place is the YAML path of the first invalid value, relative to the list.
 func CheckStores(stores []Store) (place string, err error) {
 	seen := map[string]bool{}
 	for i, s := range stores {

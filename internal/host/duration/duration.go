@@ -1,4 +1,4 @@
-// Package duration reads lengths of time as people write them in flags and files.
+// Package duration parses durations in flags and configuration files, including days.
 package duration
 
 import (

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
-// IsFile reports whether an entry names a file.
+// IsFile reports whether an entry of an endpoint list is the path of a file with addresses.
 func IsFile(entry string) bool { return filepath.IsAbs(entry) }
 
 // Expand replaces each file among the entries by its addresses. It skips empty lines, and lines that begin with #.
@@ -39,8 +39,8 @@ func Expand(entries []string) ([]string, error) {
 	return all, nil
 }
 
-// Follow returns a function with the present addresses, which read makes of the entries. If one of them is a file, each call reads
-// it again, and returns the addresses of the start while it is unreadable. An error is that of the first reading.
+// Follow returns a function that gives the current addresses, which read derives from entries. If an entry is a file, each call rereads
+// it, and falls back to the initial addresses while it is unreadable. The error is that of the initial read.
 func Follow(entries []string, read func(entries []string) ([]string, error)) (present func() []string, err error) {
 	first, err := read(entries)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package memo shares the result of a slow read among all who ask for it.
+// Package memo caches the result of a slow read and shares it among concurrent callers.
 package memo
 
 import (
@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Cache runs at most one read at a time for each key, in the background, and only while somebody asks. Set its fields before use.
+// Cache refreshes values in the background, with at most one read at a time for each key, and only on demand. Set its fields before use.
 type Cache[V any] struct {
 	// Every is the pause after a read, and Retry the pause after one that failed.
 	Every, Retry time.Duration
@@ -19,7 +19,7 @@ type Cache[V any] struct {
 	entries map[string]*entry[V]
 }
 
-// Reading is what is known of a key.
+// Reading is the cached result for a key: the last good value and the last error.
 type Reading[V any] struct {
 	// Value is the result of the latest read that succeeded, and At when that read began. At is zero when none did.
 	Value V
@@ -39,13 +39,13 @@ type entry[V any] struct {
 }
 
 const (
-	// patience is how late a read may begin before callers wait for it. Who asks every second waits only for the first.
+	// patience is how overdue a read may be before callers wait for it. A caller that asks every second waits only for the first read.
 	patience = 2 * time.Second
-	// forgetAfter is how long a result is kept that nobody asks for.
+	// forgetAfter is how long an unused result is kept.
 	forgetAfter = time.Hour
 )
 
-// Get returns what is known of key, and starts read if that is due. It waits for the read only when no other ended lately.
+// Get returns the cached result for key, and starts read in the background if it is due. It waits only if there is no recent result.
 func (c *Cache[V]) Get(ctx context.Context, key string, read func(context.Context) (V, error)) Reading[V] {
 	if running := c.refresh(ctx, key, read); running != nil {
 		select {
@@ -99,7 +99,7 @@ func (c *Cache[V]) run(ctx context.Context, e *entry[V], read func(context.Conte
 	e.running = nil
 }
 
-// Last returns what is known of key, and starts no read.
+// Last returns the cached result for key without starting a read.
 func (c *Cache[V]) Last(key string) Reading[V] {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"syscall"
 )
 
-// MkdirAll is os.MkdirAll, but what root makes belongs to the owner of the directory that it is made in.
+// MkdirAll is like os.MkdirAll, but when run as root it gives each new directory the owner of its parent.
 func MkdirAll(path string, mode fs.FileMode) error {
 	var missing []string
 	for dir := filepath.Clean(path); ; dir = filepath.Dir(dir) {
@@ -29,11 +29,10 @@ func MkdirAll(path string, mode fs.FileMode) error {
 	return nil
 }
 
-// Adopt gives a file to the owner of its directory if this is root. Where that cannot be, as on some network file
-// systems, it stays as it is.
+// Adopt gives a file the owner of its directory, when run as root. It ignores a failure, as on some network file systems.
 func Adopt(path string) { give(path, filepath.Dir(path)) }
 
-// AdoptAll gives everything in a directory to the directory's owner if this is root.
+// AdoptAll gives everything under dir the owner of dir, when run as root.
 func AdoptAll(dir string) {
 	if real, err := filepath.EvalSymlinks(dir); err == nil {
 		dir = real
@@ -44,6 +43,7 @@ func AdoptAll(dir string) {
 	})
 }
 
+// give gives path the owner and group of like, when run as root. It ignores errors.
 func give(path, like string) {
 	if os.Geteuid() != 0 {
 		return

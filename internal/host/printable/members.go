@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Rewrite replaces each string in a decoded JSON document, at any depth, by what change returns for it.
-// The argument member is the name of the nearest member of a struct. The document is a pointer.
+// Rewrite replaces each string in a decoded JSON document, at any depth, by the result of change. member is the JSON name of the nearest
+// enclosing struct field. document must be a pointer.
 func Rewrite(document any, change func(member, text string) string) {
 	rewrite(reflect.ValueOf(document), "", change)
 }

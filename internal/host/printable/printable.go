@@ -1,5 +1,4 @@
-// Package printable limits the reasons and names that people and machines send, and keeps their control characters
-// from terminals and logs.
+// Package printable limits the length of untrusted reasons and names, and escapes their control characters for terminals and logs.
 package printable
 
 import (
@@ -20,7 +19,7 @@ const (
 	MaxName = 255
 )
 
-// CheckReason returns an error for a reason that a person must shorten.
+// CheckReason returns an error if an operator's reason is longer than MaxReason.
 func CheckReason(text string) error {
 	if n := utf8.RuneCountInString(text); n > MaxReason {
 		return fmt.Errorf("it has %d characters, and the limit is %d: shorten it", n, MaxReason)
@@ -28,7 +27,7 @@ func CheckReason(text string) error {
 	return nil
 }
 
-// CheckName returns an error for a name that cannot stand for somebody in one line of the history.
+// CheckName returns an error if a name is empty, longer than MaxName, or not one line of printable text.
 func CheckName(text string) error {
 	switch {
 	case strings.TrimSpace(text) == "":
@@ -54,7 +53,7 @@ func Name(text string) string {
 
 const cutMark = "…"
 
-// Cut shortens a text to at most so many characters, of which the last marks the cut.
+// Cut shortens text to the given number of characters. A shortened text ends in "…".
 func Cut(text string, most int) string {
 	count, last := 0, 0
 	for i := range text {
@@ -76,8 +75,8 @@ func Line(text string) string {
 	})
 }
 
-// Writer passes text on with an escape for each control character but newline and tab. The escapes are those of JSON, so an
-// encoded document keeps its meaning. Each write must be whole characters.
+// Writer is an io.Writer that escapes all control characters except newline and tab. It uses JSON escapes, so encoded JSON keeps its
+// meaning. A write must not split a character.
 type Writer struct {
 	To io.Writer
 	// Keep are escape sequences that pass.
@@ -98,12 +97,13 @@ func (w *Writer) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// isControl reports whether a terminal would obey a character: C0, DEL, C1, a separator of lines, or a change of direction.
+// isControl reports whether a terminal would interpret r: C0, DEL, C1, a line separator or a bidi control.
 func isControl(r rune) bool {
 	return unicode.IsControl(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
 }
 
-// replace replaces each control character, and each byte that is not UTF-8. The rest of the text begins with that character.
+// replace replaces each control character by the result of with, and invalid UTF-8 by U+FFFD. rest is the text from that character
+// on.
 func replace(text string, with func(r rune, rest string) string) string {
 	if utf8.ValidString(text) && !strings.ContainsFunc(text, isControl) {
 		return text
@@ -119,7 +119,7 @@ func replace(text string, with func(r rune, rest string) string) string {
 	return b.String()
 }
 
-// List joins at most so many names with commas, and counts the others.
+// List joins up to most names with commas, and appends "and N more" for the rest.
 func List(names []string, most int) string {
 	if len(names) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// Command is a program to run.
+// Command is an external program to run once, with a timeout.
 type Command struct {
 	// Args are the program and its arguments, Env all of its environment.
 	Args, Env []string
@@ -24,8 +24,8 @@ type Command struct {
 // outputTail is how much of a command's output an error quotes, in bytes.
 const outputTail = 1 << 10
 
-// Run runs the command. At its timeout, and when ctx ends, it and all it started in its
-// process group are killed. A daemon that it leaves behind lives on.
+// Run runs the command. At the timeout, or when ctx ends, it kills the command's process group. A daemon that the command started
+// survives.
 func (c Command) Run(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
@@ -59,14 +59,13 @@ func (c Command) Run(ctx context.Context) error {
 	return err
 }
 
-// errStuck says that a command did not even end when it was killed. It waits for the kernel, as for a
-// file system that is away, and is left alone.
+// errStuck means that a command did not exit after SIGKILL. It is blocked in the kernel, as on a dead file system, and is abandoned.
 var errStuck = errors.New("it was killed and does not end")
 
-// stuckAfter is how long a killed command may take to end.
+// stuckAfter is how long a killed command may take to exit.
 const stuckAfter = 2 * time.Second
 
-// within waits for a command until stuckAfter from the end of ctx.
+// within returns the result of wait, or errStuck if wait has not returned stuckAfter after ctx ended.
 func within(ctx context.Context, wait func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- wait() }()

@@ -14,8 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// Service is a command that is to run all the time. Renew starts it, and from then on Run starts it again when it ends by
-// itself, with growing pauses.
+// Service supervises a long-running command. Renew starts it, and from then on Run restarts it with backoff whenever it exits.
 type Service struct {
 	// Args are the program and its arguments, Env all of its environment.
 	Args, Env []string
@@ -39,7 +38,7 @@ const (
 	pauseMax = time.Minute
 )
 
-// NewService returns a copy of s that can be used.
+// NewService returns an initialized copy of s. It does not start the command.
 func NewService(s Service) *Service {
 	// A signal that is ignored here, as under nohup, is ignored in the command too, and a shell cannot trap it. One that is caught is not.
 	for _, one := range []os.Signal{syscall.SIGHUP, syscall.SIGINT} {
@@ -51,8 +50,8 @@ func NewService(s Service) *Service {
 	return &s
 }
 
-// Renew starts the command, or tells it of news when it runs. The error says that it ended within Settle; it is left alone
-// then until the next Renew. Renew needs Run beside it, and does nothing when that is over.
+// Renew starts the command, or makes a running one reload by signal or restart. It fails if the command exits within Settle; that then
+// stays down until the next Renew. Run must be running concurrently; after Run has returned, Renew does nothing.
 func (s *Service) Renew() error {
 	answer := make(chan error, 1)
 	select {
@@ -63,7 +62,7 @@ func (s *Service) Renew() error {
 	}
 }
 
-// Run looks after the command until ctx ends, and stops it then.
+// Run supervises the command until ctx ends, then stops it.
 func (s *Service) Run(ctx context.Context) {
 	defer close(s.over)
 	// The command is told when the thread that started it ends (see tied).
@@ -95,7 +94,7 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
-// renew returns nil for a command that has ended.
+// renew signals the running command c, or restarts it if that is not possible. It fails if the command exits within Settle.
 func (s *Service) renew(ctx context.Context, c *child) (*child, error) {
 	if c == nil || s.Signal == 0 || c.cmd.Process.Signal(s.Signal) != nil {
 		c.stop(s.Grace)
@@ -113,14 +112,14 @@ func (s *Service) renew(ctx context.Context, c *child) (*child, error) {
 	return c, nil
 }
 
-// child is the command while it runs.
+// child is one running process of a Service.
 type child struct {
 	cmd   *exec.Cmd
 	since time.Time
 	ended chan error
 }
 
-// start returns a child that has ended already when the command cannot be started.
+// start starts the command. If that fails, the returned child has already exited with the error.
 func (s *Service) start() *child {
 	c := &child{cmd: exec.Command(s.Args[0], s.Args[1:]...), since: time.Now(), ended: make(chan error, 1)}
 	c.cmd.Env, c.cmd.Stdout, c.cmd.Stderr = s.Env, s.Stdout, s.Stderr
@@ -133,7 +132,7 @@ func (s *Service) start() *child {
 	return c
 }
 
-// end never says anything without a child.
+// end returns the channel that gets the process's exit error. For a nil child it blocks forever.
 func (c *child) end() <-chan error {
 	if c == nil {
 		return nil
@@ -141,7 +140,7 @@ func (c *child) end() <-chan error {
 	return c.ended
 }
 
-// stop ends the command and all that it started in its process group.
+// stop sends SIGTERM to the command's process group, and SIGKILL after grace.
 func (c *child) stop(grace time.Duration) {
 	if c == nil {
 		return

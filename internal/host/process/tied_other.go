@@ -4,5 +4,5 @@ package process
 
 import "syscall"
 
-// tied keeps a terminal's Ctrl-C from a command. It outlives this process if that is killed.
+// tied returns process attributes that shield a command from a terminal's Ctrl-C. It survives if this process is killed.
 func tied() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -25,7 +25,7 @@ func (b Backoff) Next(previous time.Duration) time.Duration {
 	return min(max(2*previous, b.First), b.Max)
 }
 
-// After returns the wait after that many failures in a row, 0 after none.
+// After returns the wait after this many consecutive failures, or 0 after none.
 func (b Backoff) After(failures int) (wait time.Duration) {
 	for ; failures > 0 && wait < b.Max; failures-- {
 		wait = b.Next(wait)
@@ -33,7 +33,7 @@ func (b Backoff) After(failures int) (wait time.Duration) {
 	return wait
 }
 
-// Jitter changes d by up to a fifth either way, so that many clients do not retry in step.
+// Jitter changes d randomly by up to 20% either way, so that many clients do not retry in step.
 func Jitter(d time.Duration) time.Duration {
 	if d <= 0 {
 		return 0

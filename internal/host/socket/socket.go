@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// longestPath is how long the path of a socket may be on every system (unix(7), sun_path), in bytes.
+	// longestPath is the longest Unix socket path that works on every system (unix(7), sun_path).
 	longestPath = 103
-	// askTimeout is how long the owner of a socket that is there already may take to accept a connection.
+	// askTimeout limits the connection attempt that checks whether an existing socket is still in use.
 	askTimeout = time.Second
 )
 
-// CheckPath says whether a socket can have this path.
+// CheckPath returns an error if path is too long for a Unix socket.
 func CheckPath(path string) error {
 	if len(path) > longestPath {
 		return fmt.Errorf("the path of a socket has %d bytes at most, and this one has %d", longestPath, len(path))
@@ -28,8 +28,8 @@ func CheckPath(path string) error {
 	return nil
 }
 
-// Listen opens a socket that every account may connect to, as to a port. Who is to be kept out is kept out of the directory, which is
-// made if it is missing.
+// Listen opens a Unix socket that every user may connect to, like a TCP port. It creates a missing directory; use the directory's
+// permissions to restrict access.
 func Listen(path string) (net.Listener, error) {
 	l, err := bind(path)
 	if errors.Is(err, syscall.EROFS) {
@@ -50,6 +50,7 @@ func Listen(path string) (net.Listener, error) {
 	return &listener{UnixListener: l, path: path, file: file}, nil
 }
 
+// bind listens on a Unix socket. It creates the directory, and replaces a stale socket.
 func bind(path string) (*net.UnixListener, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, err
@@ -64,7 +65,7 @@ func bind(path string) (*net.UnixListener, error) {
 	return net.ListenUnix("unix", &net.UnixAddr{Name: path})
 }
 
-// removeStale removes a socket that nobody listens at.
+// removeStale removes the Unix socket at path if no process listens on it. Anything else at path is an error.
 func removeStale(path string) error {
 	info, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -87,7 +88,8 @@ func removeStale(path string) error {
 	return os.Remove(path)
 }
 
-// listener removes its file at the end, unless another process has put its own in that place, as mysqld does when it starts.
+// listener is a Unix socket listener that removes its file on Close, unless another process has replaced the file, as mysqld does at
+// start.
 type listener struct {
 	*net.UnixListener
 	path string
@@ -101,7 +103,7 @@ func (l *listener) Close() error {
 	return l.UnixListener.Close()
 }
 
-// Detach closes a listener, of a socket or a port, and returns a file by which it stays open. Clients wait until that is attached.
+// Detach closes a TCP or Unix listener and returns a file that keeps its socket open. Clients wait in the backlog until Attach.
 func Detach(l net.Listener) (*os.File, error) {
 	if own, is := l.(*listener); is {
 		l = own.UnixListener
@@ -110,7 +112,7 @@ func Detach(l net.Listener) (*os.File, error) {
 	return l.(interface{ File() (*os.File, error) }).File()
 }
 
-// Attach makes a listener of a file of Detach, also in another process, and closes the file.
+// Attach turns a file from Detach back into a listener, also in another process. It closes the file.
 func Attach(f *os.File) (net.Listener, error) {
 	if f == nil {
 		return nil, os.ErrInvalid

@@ -1,7 +1,7 @@
-// Package stall finds what hangs in this process: operations that do not return, and loops that do not come round.
+// Package stall detects hangs in this process: operations that do not return, and loops that make no progress.
 //
-// It counts the time in which the process ran. By any clock of the machine everything seems to hang in a process
-// that was stopped for a minute, or in a virtual machine that was suspended.
+// It counts only the time in which the process ran. By any clock of the machine, everything seems to hang in a process that was stopped
+// for a minute, or in a virtual machine that was suspended.
 package stall
 
 import (
@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// Detector knows what is at work and for how long. It reads no clock: Advance tells it the time.
+// Detector tracks the running operations and loops, and the time since their last progress. It reads no clock: Advance moves its time.
 type Detector struct {
 	mu    sync.Mutex
 	ran   time.Duration
 	loops map[*Loop]struct{}
 }
 
-// Loop is work that comes round again and again.
+// Loop is a repeating task that reports its progress to a Detector.
 type Loop struct {
 	detector *Detector
 	what     string
@@ -27,7 +27,7 @@ type Loop struct {
 	resting  bool
 }
 
-// Operation is what is at work at the moment.
+// Operation describes a running operation or loop, and the time since its last progress.
 type Operation struct {
 	What string
 	// Age is for how long it has shown no progress.
@@ -36,17 +36,17 @@ type Operation struct {
 	Timeout time.Duration
 }
 
-// New returns a detector that knows of nothing yet.
+// New returns an empty Detector.
 func New() *Detector { return &Detector{loops: map[*Loop]struct{}{}} }
 
-// Start notes that an operation begins. The caller calls done when it has ended.
+// Start registers a running operation. The caller calls done when it has ended.
 func (d *Detector) Start(what string) (done func()) {
 	loop := d.Loop(what, 0)
 	loop.Beat()
 	return loop.End
 }
 
-// Loop adds a loop. It rests until its first beat.
+// Loop registers a loop that counts as stalled after timeout without a Beat. It is idle until its first Beat.
 func (d *Detector) Loop(what string, timeout time.Duration) *Loop {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -55,35 +55,35 @@ func (d *Detector) Loop(what string, timeout time.Duration) *Loop {
 	return l
 }
 
-// Beat says that the loop is at work and makes progress.
+// Beat records that the loop is active and has made progress.
 func (l *Loop) Beat() {
 	l.detector.mu.Lock()
 	defer l.detector.mu.Unlock()
 	l.beatAt, l.resting = l.detector.ran, false
 }
 
-// Rest says that the loop waits for its next round, for as long as that takes.
+// Rest marks the loop as waiting for its next round. It cannot count as stalled until the next Beat.
 func (l *Loop) Rest() {
 	l.detector.mu.Lock()
 	defer l.detector.mu.Unlock()
 	l.resting = true
 }
 
-// End says that the loop has ended.
+// End removes the loop from its Detector.
 func (l *Loop) End() {
 	l.detector.mu.Lock()
 	defer l.detector.mu.Unlock()
 	delete(l.detector.loops, l)
 }
 
-// Advance lets time pass in which the process ran. Clock measures it.
+// Advance moves the detector's time forward by ran, the time that the process has run. A Clock measures it.
 func (d *Detector) Advance(ran time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.ran += ran
 }
 
-// Running returns what is at work, the oldest first.
+// Running returns the active operations and loops, the one longest without progress first.
 func (d *Detector) Running() []Operation {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -97,8 +97,7 @@ func (d *Detector) Running() []Operation {
 	return out
 }
 
-// Stalled returns the oldest loop that has shown no progress for longer than its limit, and the time since. what is
-// empty when there is none.
+// Stalled returns the name and age of the oldest loop that has made no progress within its timeout. what is empty if there is none.
 func (d *Detector) Stalled() (what string, age time.Duration) {
 	for _, op := range d.Running() {
 		if op.Age > op.Timeout {
@@ -108,7 +107,7 @@ func (d *Detector) Stalled() (what string, age time.Duration) {
 	return "", 0
 }
 
-// Clock measures the time in which this process ran, from ticks that come at an interval.
+// Clock measures the time in which this process was not suspended, from periodic ticks.
 type Clock struct {
 	every time.Duration
 	last  time.Time
@@ -117,8 +116,8 @@ type Clock struct {
 // NewClock returns a clock whose first tick is due an interval after now.
 func NewClock(every time.Duration, now time.Time) *Clock { return &Clock{every, now} }
 
-// Tick returns for how long the process ran since the tick before. A tick that comes more than an interval late is
-// that of a process that was stopped, in which nothing hung.
+// Tick returns how long the process has run since the previous tick, at most two intervals. A later tick means that the process was
+// suspended, which is no hang.
 func (c *Clock) Tick(now time.Time) (ran time.Duration) {
 	ran = min(now.Sub(c.last), 2*c.every)
 	c.last = now

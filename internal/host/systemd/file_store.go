@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// FileStore keeps open files from one process of a service to the next, in systemd's file descriptor store. systemd closes them when the
-// service is stopped and not restarted.
+// FileStore passes open files from one process of a service to the next, through systemd's file descriptor store. systemd closes them when
+// the service is stopped and not restarted.
 //
-// systemd compares each file with all that it has, which takes seconds with thousands. So it is given one, a socket: the others are
-// unread messages in that, and the first of them is a file in memory with the state.
+// systemd compares each file with all that it holds, which takes seconds with thousands. So it gets only one socket. The files are unread
+// messages in that socket, and the first is an in-memory file with the state.
 type FileStore struct {
 	notifySocket string
 	// State and Files are what the process before has kept. They are the caller's.
@@ -33,12 +33,12 @@ const (
 	firstPassed = 3
 	// filesAMessage is the kernel's limit, SCM_MAX_FD.
 	filesAMessage = 253
-	// notifyLimit is how long systemd may take to read a message.
+	// notifyLimit limits how long systemd may take to read a notification.
 	notifyLimit = 2 * time.Second
 )
 
-// OpenFileStore returns nil unless systemd takes messages of this process. It empties the store, so that the files are closed if this
-// process fails, and hides it from child processes.
+// OpenFileStore returns the files and state of the previous process, or nil if NOTIFY_SOCKET is not set. It empties systemd's store, so
+// that the files are closed if this process fails, and hides it from child processes.
 func OpenFileStore() *FileStore {
 	s := &FileStore{notifySocket: os.Getenv("NOTIFY_SOCKET")}
 	if s.notifySocket == "" {
@@ -54,6 +54,7 @@ func OpenFileStore() *FileStore {
 	return s
 }
 
+// unpack reads the previous process's files and state from the socket descriptor parcel.
 func (s *FileStore) unpack(parcel int) error {
 	rights := make([]byte, syscall.CmsgSpace(4*filesAMessage))
 	for {
@@ -88,7 +89,7 @@ func (s *FileStore) unpack(parcel int) error {
 	return err
 }
 
-// Keep returns when systemd has the files and the state. The caller closes its own files.
+// Keep hands the state and the files to systemd for the next process, and returns when systemd has them. The caller closes its own files.
 func (s *FileStore) Keep(state []byte, files []*os.File) error {
 	memory, err := memoryFile(storedName)
 	if err != nil {
@@ -119,7 +120,7 @@ func (s *FileStore) Keep(state []byte, files []*os.File) error {
 	return s.barrier()
 }
 
-// barrier returns when systemd has read all messages. It drops those of a process that has ended.
+// barrier blocks until systemd has read all notifications. systemd drops those of a process that has exited.
 func (s *FileStore) barrier() error {
 	r, w, err := os.Pipe()
 	if err != nil {

@@ -1,5 +1,4 @@
-// Package systemd reads what a service's unit says, runs a command as that service would run, and keeps open files through
-// a restart.
+// Package systemd reads a service's unit, runs a command with that service's settings, and keeps open files across a restart.
 package systemd
 
 import (
@@ -47,7 +46,7 @@ func Load(ctx context.Context, name string) (Service, error) {
 	return parse(name, text)
 }
 
-// supervision are the beginnings of the settings that say how a service is started, watched and stopped.
+// supervision are the prefixes of the unit settings that control how systemd starts, monitors and stops a service. Try omits them.
 var supervision = []string{"Type", "Exec", "Restart", "Watchdog", "NotifyAccess", "FileDescriptorStore", "Timeout", "PIDFile",
 	"RemainAfterExit", "Standard"}
 
@@ -70,7 +69,7 @@ func parse(name string, text []byte) (Service, error) {
 	return s, nil
 }
 
-// CanTry returns nil if this process can call Try, and else the reason.
+// CanTry returns nil if this process can call Service.Try, which needs root and D-Bus, and else the reason.
 func CanTry() error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can do that")

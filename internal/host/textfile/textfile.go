@@ -1,5 +1,4 @@
-// Package textfile reads the files that people write: configurations, inventories, keys
-// and secrets, in the encoding that an editor saved them in.
+// Package textfile reads hand-written files (configurations, inventories, keys, secrets), and handles byte-order marks and UTF-16.
 package textfile
 
 import (
@@ -20,7 +19,7 @@ func TooLong(name string) error {
 	return fmt.Errorf("%s is longer than %d MiB, which is the limit", name, MaxBytes>>20)
 }
 
-// Read reads a file as ReadFrom does.
+// Read returns a file's content, converted by Decode. It fails for a file larger than MaxBytes.
 func Read(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -30,7 +29,7 @@ func Read(path string) ([]byte, error) {
 	return ReadFrom(path, file)
 }
 
-// ReadFrom reads up to MaxBytes as Decode does, and refuses more. Its error calls the input name.
+// ReadFrom returns all of r, converted by Decode. It fails for more than MaxBytes; name identifies the input in that error.
 func ReadFrom(name string, r io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
 	if err != nil {
@@ -42,8 +41,8 @@ func ReadFrom(name string, r io.Reader) ([]byte, error) {
 	return Decode(data), nil
 }
 
-// Decode takes away a byte-order mark, which Windows editors write, and turns UTF-16 that is
-// marked by one, as PowerShell's, into UTF-8. Everything else stays as it is.
+// Decode strips a byte-order mark, which Windows editors write, and converts UTF-16 with such a mark, as from PowerShell, to UTF-8. Other
+// data is returned unchanged.
 func Decode(data []byte) []byte {
 	text, _, err := transform.Bytes(unicode.BOMOverride(encoding.Nop.NewDecoder()), data)
 	if err != nil { // Decoders of Unicode replace what is no text and do not fail.

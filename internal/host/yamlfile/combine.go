@@ -6,13 +6,13 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// combiner adds documents to each other. Maps are combined key by key. Any other value may be repeated, but not changed.
+// combiner merges the documents of a YAML file. Maps are merged key by key. Any other value may be repeated, but not changed.
 type combiner struct {
 	// keys has the position of each key in the mappings that the combiner made. Others may be shared, so it never changes them.
 	keys map[*yaml.Node]map[string]int
 }
 
-// own returns a mapping with the pairs of n that may be changed.
+// own returns a copy of the mapping n that may be modified, or n itself if it is such a copy.
 func (c combiner) own(n *yaml.Node) *yaml.Node {
 	if c.keys[n] != nil {
 		return n
@@ -25,7 +25,7 @@ func (c combiner) own(n *yaml.Node) *yaml.Node {
 	return owned
 }
 
-// add adds the pairs of more to a mapping that own returned.
+// add merges the pairs of more into to, which must come from mutableCopy. Two different values for a key are an error.
 func (c combiner) add(to, more *yaml.Node, at *place) *fault {
 	for pair := range slices.Chunk(more.Content, 2) {
 		key, value := pair[0], pair[1]

@@ -17,16 +17,16 @@ import (
 	"github.com/failoverd/failoverd/internal/host/duration"
 )
 
-// Unmarshaler is a type that reads its own value. It calls unmarshal with a pointer to each form that it wants to try.
+// Unmarshaler is a type that decodes its own YAML value. It calls unmarshal with a pointer to each form that it wants to try.
 type Unmarshaler interface {
 	UnmarshalYAML(unmarshal func(any) error) error
 }
 
-// maxDoubts is how many doubts are reported about one file.
+// maxDoubts limits the warnings about one file.
 const maxDoubts = 10
 
-// decoder fills Go values from resolved nodes. The library's own decoder is not used: it stops at no first error,
-// compares each key with every other, and its errors repeat values but name no key.
+// decoder fills Go values from resolved YAML nodes. The library's decoder is not used: it does not stop at the first error, compares each
+// key with every other, and its errors quote values but name no key.
 type decoder struct {
 	file   *File
 	fields map[reflect.Type]map[string]int // the index of each field, by key
@@ -58,6 +58,7 @@ func (d *decoder) decode(n *yaml.Node, out reflect.Value, at *place) *fault {
 	return d.decodeScalar(n, out, at)
 }
 
+// delegate decodes n with the type's own UnmarshalYAML, and adds the line and key to its error.
 func (d *decoder) delegate(n *yaml.Node, own Unmarshaler, at *place) *fault {
 	err := own.UnmarshalYAML(func(out any) error {
 		if wrong := d.decode(n, reflect.ValueOf(out).Elem(), at); wrong != nil {
@@ -124,6 +125,7 @@ func (d *decoder) decodeStruct(n *yaml.Node, out reflect.Value, at *place) *faul
 	return nil
 }
 
+// fieldsOf returns the index of each field of the struct type t, by YAML key.
 func (d *decoder) fieldsOf(t reflect.Type) map[string]int {
 	if d.fields[t] == nil {
 		d.fields[t] = map[string]int{}
@@ -162,7 +164,7 @@ func (d *decoder) decodeScalar(n *yaml.Node, out reflect.Value, at *place) *faul
 	return nil
 }
 
-// decodeNumber reads an integer as failoverd always has, with a doubt where a person may read it otherwise.
+// decodeNumber decodes an integer. For compatibility it accepts a leading zero (octal) and a fraction (truncated), with a warning.
 func (d *decoder) decodeNumber(n *yaml.Node, out reflect.Value, at *place) *fault {
 	number, err := strconv.ParseInt(n.Value, 0, 64)
 	decimal, decimalErr := strconv.ParseFloat(strings.ReplaceAll(n.Value, "_", ""), 64)
@@ -189,6 +191,7 @@ func (d *decoder) decodeNumber(n *yaml.Node, out reflect.Value, at *place) *faul
 	return nil
 }
 
+// doubtSpaces adds a warning if an unquoted scalar contains an invisible character.
 func (d *decoder) doubtSpaces(n *yaml.Node, at *place) {
 	if isPlain(n) && strings.ContainsFunc(n.Value, isInvisible) {
 		d.doubt(n, at, "the text has an invisible character, which is right only in quotes")
@@ -201,7 +204,7 @@ func (d *decoder) doubt(n *yaml.Node, at *place, format string, args ...any) {
 	}
 }
 
-// quote returns a wrong value for an error, unless it runs on into the next lines.
+// quote returns an invalid value, quoted for an error message. It does not show a value that spans several lines.
 func (d *decoder) quote(n *yaml.Node) string {
 	if !bytes.Contains(lineOf(d.file.text, n.Line), []byte(n.Value)) {
 		return "the value, with the lines that are indented below it,"

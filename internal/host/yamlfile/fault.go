@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// longestShown is how many characters of a key or a value an error repeats.
+	// longestShown limits how much of a key or value an error quotes.
 	longestShown = 80
-	// longestMessage is the most that an error says about its line.
+	// longestMessage limits the length of an error message.
 	longestMessage = 600
 )
 
-// fault is something wrong in a file.
+// fault is an error at a line and key of a YAML file.
 type fault struct {
 	line    int
 	at      *place
@@ -28,10 +28,10 @@ func faultf(line int, at *place, format string, args ...any) *fault {
 	return &fault{line: line, at: at, message: fmt.Sprintf(format, args...)}
 }
 
-// Error implements error, for the way through an Unmarshaler.
+// Error implements error, so that the value can pass through an Unmarshaler.
 func (f *fault) Error() string { return f.message }
 
-// invisible names the characters that come with text copied from a web page or a chat, and that YAML does not take for a space.
+// invisible names the space-like characters that come with text copied from a web page or a chat. YAML does not treat them as spaces.
 var invisible = map[rune]string{
 	'\u00a0': "a no-break space", '\u202f': "a narrow no-break space", '\u2007': "a figure space", '\u2009': "a thin space",
 	'\u2002': "an en space", '\u2003': "an em space", '\u3000': "an ideographic space", '\u200b': "a zero-width space",
@@ -40,7 +40,7 @@ var invisible = map[rune]string{
 
 func isInvisible(r rune) bool { return r > '~' && invisible[r] != "" }
 
-// explain words a fault for the person who wrote the file.
+// explain returns wrong as "FILE:LINE: key: message", with a hint if an invisible character may be the cause.
 func (f *File) explain(wrong *fault) error {
 	message := wrong.message
 	if wrong.at != nil {
@@ -64,6 +64,7 @@ func (f *File) explain(wrong *fault) error {
 	return fmt.Errorf("%s:%d: %s", f.name, wrong.line, message)
 }
 
+// shorten returns text as one printable line, truncated to most characters.
 func shorten(text string, most int) string { return printable.Line(printable.Cut(text, most)) }
 
 // lineOf returns the line with this number, from 1, or nil.

@@ -33,7 +33,8 @@ func tooDeep(line int) *fault {
 	return faultf(line, nil, "lists and maps are nested more than %d deep, which is the limit", maxDepth)
 }
 
-// checkText refuses, before the parser sees it, a text that is not plain UTF-8 or has too many values. It returns their number.
+// checkText rejects text that is not plain UTF-8 or has too many values, before the parser sees it. It returns the estimated number of
+// values.
 func checkText(text []byte) (int, *fault) {
 	var values counter
 	number := 0
@@ -56,13 +57,13 @@ func checkText(text []byte) (int, *fault) {
 	return values.total, nil
 }
 
-// manyValues is the size from which a file counts as large.
+// manyValues is the number of keys and values from which SaveMemory treats a file as large.
 const manyValues = 100_000
 
 var oneLargeFile sync.Mutex
 
-// SaveMemory lets one large file be worked on at a time, and collects garbage early until done is called. A file at the limit
-// would take 200 MB otherwise. It does nothing for a small file.
+// SaveMemory limits memory use while a large file is processed: until done is called, other large files wait and the GC runs more often. A
+// file at the limit would take 200 MB otherwise. It does nothing for a small file.
 func (f *File) SaveMemory() (done func()) {
 	if f.values < manyValues {
 		return func() {}
@@ -79,7 +80,8 @@ func isForbidden(r rune) bool {
 	return unicode.IsControl(r) && r != '\t' && r != '\n' || r == '\u2028' || r == '\u2029' || r == '\ufffe' || r == '\uffff'
 }
 
-// counter estimates the keys and values of a text by its punctuation, without parsing it. Punctuation in quotes counts too.
+// counter estimates the number of keys and values in YAML text from its punctuation, without parsing. Punctuation in quotes counts
+// too.
 type counter struct {
 	total int
 	// paid says that a comma or a brace has counted the pair whose colon comes next.
@@ -90,7 +92,7 @@ type counter struct {
 	last   byte // the last that was not white space
 }
 
-// isComment reports whether a line holds no values. A line with a quote may be the end of a quoted value, whatever it begins with.
+// isComment reports whether a line is only a comment. A line with a quote never counts: it may be the end of a quoted value.
 func isComment(line []byte) bool {
 	rest := bytes.TrimLeft(line, " \t")
 	return len(rest) > 0 && rest[0] == '#' && !bytes.ContainsAny(rest, `"'`)
@@ -148,8 +150,8 @@ func (c *counter) add(line []byte, comment bool) {
 	}
 }
 
-// meter hands a text to the parser in small parts, and stops it when the nesting or one pair of brackets passes its limit.
-// It implements io.Reader and yaml.LoaderLimitsPlugin.
+// meter feeds text to the YAML parser in small parts, and stops it when the nesting or one pair of brackets exceeds its limit. It
+// implements io.Reader and yaml.LoaderLimitsPlugin.
 type meter struct {
 	rest, line []byte // what is left of the text, and of the present line
 	number     int    // of the present line

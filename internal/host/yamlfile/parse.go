@@ -12,13 +12,13 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// maxReparsed bounds the bytes that are parsed again after repairs.
+// maxReparsed limits the total bytes that are parsed again after syntax repairs.
 const maxReparsed = 256 << 10
 
-// version12 is a directive that the parser refuses, although it reads that version.
+// version12 matches the directive "%YAML 1.2", which the parser rejects although it reads that version.
 var version12 = regexp.MustCompile(`(?m)^%YAML[ \t]+1\.2\b`)
 
-// parse returns the top node of each document.
+// parse parses YAML text within the size limits, and returns the root node of each document.
 func parse(text []byte) ([]*yaml.Node, *fault) {
 	if head := text[:min(len(text), 4096)]; version12.Match(head) {
 		text = append(version12.ReplaceAll(head, []byte("%YAML 1.1")), text[len(head):]...)
@@ -64,8 +64,8 @@ func load(m *meter) (documents []*yaml.Node, err error) {
 	return nil, err
 }
 
-// repair rewrites two forms that are not YAML, but that failoverd has always read: a lone dash in a one-line list,
-// and a comment right after a quote or a bracket. It returns nil if something else is at the mark.
+// repair fixes two invalid forms that failoverd accepts for compatibility: a lone dash in a flow list, and a comment directly after
+// a quote or bracket. It returns nil if the error at the mark is something else.
 func repair(text []byte, at yaml.Mark) []byte {
 	i := 0
 	for range at.Line - 1 {

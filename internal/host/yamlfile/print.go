@@ -20,7 +20,7 @@ func FromJSON(document []byte) ([]byte, error) {
 	return yaml.Dump(root, yaml.WithIndent(2), yaml.WithCompactSeqIndent(), yaml.WithLineWidth(-1), yaml.WithQuotePreference(yaml.QuoteDouble))
 }
 
-// nextNode reads one value. The YAML parser would refuse some of JSON's escapes and characters.
+// nextNode converts the next JSON value to a YAML node. The YAML parser would reject some of JSON's escapes and characters.
 func nextNode(decoder *json.Decoder) (*yaml.Node, error) {
 	token, err := decoder.Token()
 	if err != nil {
@@ -53,6 +53,6 @@ func nextNode(decoder *json.Decoder) (*yaml.Node, error) {
 	return &yaml.Node{Kind: yaml.ScalarNode, Value: fmt.Sprint(token)}, nil
 }
 
-// quoted matches the texts that get quotes although YAML 1.2 needs none: what YAML 1.1 reads as a boolean or a time of day, and what
+// quoted matches strings that are printed in quotes although YAML 1.2 needs none: booleans and times of day in YAML 1.1, and what
 // released versions print in quotes.
 var quoted = regexp.MustCompile(`^(?:[yYnN]|[yY]es|YES|[nN]o|NO|[oO]n|ON|[oO]ff|OFF|\d\d?:\d\d?)$|[#\\]|[:-] `)

@@ -7,7 +7,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// resolve makes one mapping of the documents, without aliases and merge keys. It changes their nodes.
+// resolve merges the documents into one mapping, and expands aliases and merge keys. It modifies their nodes.
 func resolve(documents []*yaml.Node) (*yaml.Node, *fault) {
 	r := resolver{anchored: map[*yaml.Node]extent{}}
 	c := combiner{keys: map[*yaml.Node]map[string]int{}}
@@ -30,17 +30,17 @@ func resolve(documents []*yaml.Node) (*yaml.Node, *fault) {
 	return root, nil
 }
 
-// extent is the size of a node with its aliases expanded.
+// extent is the size of a YAML node with its aliases expanded.
 type extent struct{ values, bytes, depth int }
 
-// resolver replaces aliases by what they stand for, which is shared and not copied, and merge keys by the pairs that they bring.
+// resolver replaces each alias by its anchored node, which is shared and not copied, and each merge key by the merged pairs.
 type resolver struct {
 	total extent
 	// anchored has the nodes with an anchor that were walked to their end.
 	anchored map[*yaml.Node]extent
 }
 
-// walk resolves the node in slot, and returns how many levels of lists and maps it has. Above it are depth levels.
+// walk resolves aliases and merge keys under *slot, which is at nesting level depth. It returns how many levels the node itself has.
 func (r *resolver) walk(slot **yaml.Node, at *place, depth int) (levels int, wrong *fault) {
 	n, before := *slot, r.total
 	if n.Kind == yaml.AliasNode {
@@ -82,6 +82,7 @@ func (r *resolver) walk(slot **yaml.Node, at *place, depth int) (levels int, wro
 	return levels, wrong
 }
 
+// count adds size to the file's expanded size, and fails if that exceeds the limit.
 func (r *resolver) count(n *yaml.Node, size extent) *fault {
 	r.total.values += size.values
 	r.total.bytes += size.bytes
@@ -151,7 +152,7 @@ func flatten(n *yaml.Node, at *place) *fault {
 	return nil
 }
 
-// splitPair reads {port:3306} as a key and its value, as failoverd always has. YAML sees one key without a value there.
+// splitPair turns {port:3306} into a key and a value, for compatibility. YAML reads it as one key without a value.
 func splitPair(n *yaml.Node, i int) {
 	key, value := *n.Content[i], n.Content[i+1]
 	if name, text, found := strings.Cut(key.Value, ":"); found && n.Style&yaml.FlowStyle != 0 && isPlain(&key) && isEmpty(value) {
@@ -161,6 +162,7 @@ func splitPair(n *yaml.Node, i int) {
 	}
 }
 
+// isPlain reports whether n is an unquoted scalar.
 func isPlain(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Style&^yaml.TaggedStyle == 0 }
 func isEmpty(n *yaml.Node) bool { return isNull(n) && n.Value == "" }
 

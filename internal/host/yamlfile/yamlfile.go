@@ -34,7 +34,7 @@ func Read(path string) (*File, error) {
 	return Parse(path, text)
 }
 
-// Parse parses source, which errors call name.
+// Parse parses YAML source. name is the file name for error messages.
 func Parse(name string, source []byte) (*File, error) {
 	if len(source) > textfile.MaxBytes {
 		return nil, textfile.TooLong(name)
@@ -58,9 +58,8 @@ func Parse(name string, source []byte) (*File, error) {
 	return f, nil
 }
 
-// Decode fills the struct that out points to, by the yaml tags of its fields. A key that the file leaves out or leaves empty
-// keeps its value in out, and a key that out does not have is an error. The doubts are about values that were read,
-// but perhaps not as their writer meant.
+// Decode fills the struct that out points to, by its yaml tags. A missing or empty key keeps its value in out, and an unknown key is an
+// error. doubts are warnings about values that were accepted, but may not mean what the author intended.
 func (f *File) Decode(out any) (doubts []error, err error) {
 	d := decoder{file: f, fields: map[reflect.Type]map[string]int{}}
 	if wrong := d.decode(f.root, reflect.ValueOf(out).Elem(), nil); wrong != nil {
@@ -72,7 +71,7 @@ func (f *File) Decode(out any) (doubts []error, err error) {
 	return doubts, nil
 }
 
-// Has reports whether the file gives a value to a key of the top level.
+// Has reports whether a top-level key is present and not null.
 func (f *File) Has(key string) bool {
 	_, value := child(f.root, key)
 	return value != nil && !isNull(value)
@@ -111,7 +110,7 @@ func child(mapping *yaml.Node, name string) (key, value *yaml.Node) {
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
 
-// place is the way from the top of a file to a value. The top itself is nil.
+// place is the path from the root of a YAML file to a value, such as targets[0].path. The root is nil.
 type place struct {
 	parent *place
 	key    string
@@ -121,7 +120,7 @@ type place struct {
 func (p *place) under(key string) *place { return &place{parent: p, key: key} }
 func (p *place) item(i int) *place       { return &place{parent: p, index: i + 1} }
 
-// String writes the place as the manual does: targets[0].path.
+// String formats the path as the manual does: targets[0].path.
 func (p *place) String() string {
 	switch {
 	case p == nil:

@@ -46,7 +46,7 @@ func newCascades(tables []snapshot.Table) *cascades {
 	return c
 }
 
-// stores reports whether a table's rows have all of these columns. They lack the generated ones.
+// stores reports whether a table's rows contain all of these columns. Generated columns are not stored.
 func stores(t snapshot.Table, columns []string) bool {
 	return !slices.ContainsFunc(columns, func(name string) bool {
 		name = strings.ToLower(name)
@@ -54,7 +54,7 @@ func stores(t snapshot.Table, columns []string) bool {
 	})
 }
 
-// note takes a cause, if a cascading key refers to its table.
+// note records a delete or update, if a cascading foreign key refers to its table.
 func (c *cascades) note(cause cascade.Cause) {
 	c.possible = true
 	if cause.Table = cause.Table.Lower(); len(c.graph[cause.Table]) > 0 {
@@ -67,12 +67,12 @@ func (c *cascades) noteDelete(id snapshot.TableID) {
 	c.note(cascade.Cause{Change: cascade.Change{Table: id, Deletes: true}})
 }
 
-// noteUnknownUpdate notes that rows of a table were updated, in whatever columns.
+// noteUnknownUpdate records that rows of a table were updated in unknown columns.
 func (c *cascades) noteUnknownUpdate(id snapshot.TableID) {
 	c.note(cascade.Cause{Change: cascade.Change{Table: id}})
 }
 
-// watches says whether it matters which columns of a table are updated.
+// watches reports whether a foreign key to this table has an ON UPDATE action that changes rows.
 func (c *cascades) watches(id snapshot.TableID) bool {
 	return slices.ContainsFunc(c.graph[id.Lower()], func(k cascade.Key) bool { return k.OnUpdate.ChangesRows() })
 }
@@ -96,7 +96,7 @@ func (c *cascades) noteUpdate(t *snapshot.Table, before, after []byte) error {
 	return nil
 }
 
-// reached returns the tables that a chain of foreign keys leads to from a deleted row, or from an updated column.
+// reached returns the tables that the recorded deletes and updates may have cascaded to.
 func (c *cascades) reached() []snapshot.TableID {
 	if !c.possible {
 		return nil

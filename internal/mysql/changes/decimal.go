@@ -5,6 +5,7 @@ import "strconv"
 // digitBytes are the bytes of up to nine decimal digits in a packed DECIMAL.
 var digitBytes = [10]int{0, 1, 1, 2, 2, 3, 3, 4, 4, 4}
 
+// decimalSize returns the bytes of a packed DECIMAL, or -1 if scale exceeds precision.
 func decimalSize(precision, scale int) int {
 	whole := precision - scale
 	if whole < 0 {

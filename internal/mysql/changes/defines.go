@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Defines reports whether a statement of a history may change a definition in scope, or rows without row events. It errs on
-// the side of yes. It need not open compressed transactions: the server compresses none that holds a statement.
+// Defines reports whether a binary log history may change a definition in scope, or change rows without row events. In doubt it returns
+// true. It need not open compressed transactions: the server compresses none that holds a statement.
 func Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error) {
 	errFound := errors.New("found")
 	err := h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {
@@ -51,7 +51,7 @@ func ViewDefiners(ctx context.Context, h *binlog.History) (names []string, err e
 	return slices.Compact(names), err
 }
 
-// mayDefine judges one statement.
+// mayDefine reports whether one statement may change a definition in scope, or rows without row events.
 func mayDefine(q event.Query, scope binlog.Scope) bool {
 	if q.Delimits() || begins(q, "SAVEPOINT", "ROLLBACK") {
 		return false

@@ -51,16 +51,17 @@ func appendDocument(dst, document []byte, typed bool) ([]byte, error) {
 	return jsondoc.AppendMarks(dst, p.marks), nil
 }
 
-// printer prints one document, and notes the types that its text hides.
+// printer converts one binary JSON document to text, and records the value types that the text does not show.
 type printer struct {
 	start int // where the text begins in dst
 	marks []jsondoc.Mark
 }
 
-// opaqueTypes are the opaque values that the server prints as what they are.
+// opaqueTypes maps the opaque JSON values that the server prints as decimals, dates and times to their types.
 var opaqueTypes = map[byte]jsondoc.Type{gomysql.MYSQL_TYPE_NEWDECIMAL: jsondoc.Decimal, gomysql.MYSQL_TYPE_DATE: jsondoc.Date,
 	gomysql.MYSQL_TYPE_TIME: jsondoc.Time, gomysql.MYSQL_TYPE_DATETIME: jsondoc.Datetime, gomysql.MYSQL_TYPE_TIMESTAMP: jsondoc.Timestamp}
 
+// appendValue appends one JSON value, and records its type if the text does not show it.
 func (p *printer) appendValue(dst []byte, kind byte, data []byte, depth int) ([]byte, error) {
 	at := len(dst)
 	dst, err := p.appendJSON(dst, kind, data, depth)
@@ -187,7 +188,7 @@ func (p *printer) appendContainer(dst, data []byte, word int, isObject bool, dep
 	return append(dst, ends[1]), nil
 }
 
-// variable reads a length of seven bits in each byte, and as many bytes.
+// variable returns the bytes that follow a variable-length size prefix.
 func variable(data []byte) ([]byte, error) {
 	size, used := binary.Uvarint(data)
 	if used <= 0 || size > uint64(len(data)-used) {
@@ -196,7 +197,7 @@ func variable(data []byte) ([]byte, error) {
 	return data[used : used+int(size)], nil
 }
 
-// appendOpaque prints what JSON has no type for.
+// appendOpaque appends a MySQL value that JSON has no type for: a decimal, a date, a time or binary data.
 func appendOpaque(dst []byte, kind byte, data []byte) ([]byte, error) {
 	switch kind {
 	case gomysql.MYSQL_TYPE_NEWDECIMAL:

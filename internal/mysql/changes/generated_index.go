@@ -26,7 +26,7 @@ const (
 	twinPrefix       = "failoverd_twin_"
 )
 
-// index is an index of a table.
+// index is a B-tree index of a table on the replaying server.
 type index struct {
 	table snapshot.TableID
 	name  string
@@ -74,7 +74,8 @@ func (i index) coveredBy(others []index) string {
 	return ""
 }
 
-// noteKeptIndexes names the indexes that were the only ones of a foreign key before the replay, and no longer are.
+// noteKeptIndexes adds a note for each index that was a foreign key's only index before the replay and is now redundant. The source may
+// have dropped it.
 func (r *replay) noteKeptIndexes(ctx context.Context, before map[snapshot.TableID][]index) error {
 	after, err := r.indexes(ctx)
 	if err != nil {
@@ -100,7 +101,7 @@ func (r *replay) noteKeptIndexes(ctx context.Context, before map[snapshot.TableI
 	return nil
 }
 
-// hadSole reports whether a table whose name is gone had an index of this name as the only one of a foreign key.
+// hadSole reports whether a table that was renamed or dropped had an index of this name as the only index of a foreign key.
 func hadSole(before, after map[snapshot.TableID][]index, name string) bool {
 	for table, was := range before {
 		if after[table] == nil && slices.ContainsFunc(was, func(i index) bool { return i.name == name && i.foreign && i.coveredBy(was) == "" }) {
@@ -110,11 +111,11 @@ func hadSole(before, after map[snapshot.TableID][]index, name string) bool {
 	return false
 }
 
-// takenName finds the index in the server's message. Its language may be any.
+// takenName matches the index name in the message of error 1061, in any language.
 var takenName = regexp.MustCompile(`^[^']*'[^']*'([^']+)'`)
 
-// yieldIndex frees the name of an index that a statement gives to another, and has the applier try again. It returns stopped
-// unless the statement's table has such an index, and MySQL may have generated that.
+// yieldIndex handles a duplicate index name: it drops or replaces the old index and restarts the applier. It returns stopped
+// unless MySQL may have generated that index for a foreign key.
 func (r *replay) yieldIndex(ctx context.Context, t logged, stopped *StoppedError) error {
 	all, err := r.indexes(ctx)
 	if err != nil {
@@ -162,7 +163,7 @@ func (r *replay) regenerating(ctx context.Context, i index) ([]string, error) {
 	return nil, nil
 }
 
-// dropTwins drops the second foreign keys that an interrupted replay has left.
+// dropTwins drops the temporary foreign keys of regenerateIndexSQL that an interrupted replay has left.
 func (r *replay) dropTwins(ctx context.Context) error {
 	var drops []string
 	var database, table, name string

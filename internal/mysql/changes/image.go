@@ -12,12 +12,11 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// errImage says that a row in the binary log is not as its table map says.
+// errImage says that a row image in the binary log does not match its table map.
 var errImage = errors.New("row image in the binary log does not fit its table map")
 
-// layout is how the row images of one table in the binary log become canonical
-// rows (see snapshot/row.go): equal, byte for byte, to what the server sends for
-// the same row.
+// layout converts one table's row images from the binary log to canonical rows (see snapshot/row.go). These equal, byte for byte, what
+// the server sends for the same rows.
 type layout struct {
 	table snapshot.Table
 	wires []snapshot.Wire
@@ -77,7 +76,7 @@ func newLayout(t snapshot.Table, m *replication.TableMapEvent) (*layout, error) 
 	return l, nil
 }
 
-// logColumnOf returns a column of a table map, without a place.
+// logColumnOf returns column i of a table map, not yet matched to a column of the table.
 func logColumnOf(m *replication.TableMapEvent, i int) logColumn {
 	c := logColumn{storage: m.ColumnType[i], meta: int(m.ColumnMeta[i]), place: -1}
 	if c.storage == gomysql.MYSQL_TYPE_STRING {
@@ -97,7 +96,7 @@ func (c *logColumn) unfold() {
 	c.storage, c.meta = kind, length
 }
 
-// fits is whether the column's type in the protocol is the one that belongs to how it is stored.
+// fits reports whether the column's type in the binary log matches its type in the snapshot's schema.
 func (c *logColumn) fits() bool {
 	w := c.column.Wire
 	switch c.storage {
@@ -185,8 +184,7 @@ func (l *layout) next(dst, image, present []byte) (row, rest []byte, err error) 
 
 func bit(bitmap []byte, i int) bool { return i/8 < len(bitmap) && bitmap[i/8]&(1<<(i%8)) != 0 }
 
-// size is how many bytes of length precede the value, and how many it has; -1 for
-// a type that is not known.
+// size returns the bytes of the length prefix and of the value at the start of rest. size is -1 for an unknown type.
 func (c *logColumn) size(rest []byte) (prefix, size int) {
 	fraction := (c.meta + 1) / 2 // of the second, for the temporal types
 	switch c.storage {
@@ -223,6 +221,7 @@ func (c *logColumn) size(rest []byte) (prefix, size int) {
 	return 0, -1
 }
 
+// sized returns prefix and the length that the first prefix bytes of rest encode. The length is -1 if it cannot be read.
 func sized(rest []byte, prefix int) (int, int) {
 	if prefix < 1 || prefix > 4 || len(rest) < prefix {
 		return 0, -1
@@ -242,7 +241,7 @@ func big(b []byte) uint64 {
 	return binary.BigEndian.Uint64(word[:])
 }
 
-// canonical appends what the protocol has for a value: without its length.
+// canonical converts a value from the binary log to the binary protocol's form, and appends it without a length prefix.
 func (c *logColumn) canonical(dst, value []byte) ([]byte, error) {
 	switch c.storage {
 	case gomysql.MYSQL_TYPE_INT24:

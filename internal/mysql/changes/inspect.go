@@ -12,12 +12,12 @@ import (
 
 var _ binlog.Inspector = (*Reader)(nil)
 
-// Change implements binlog.Inspector, with the judgement that the watchers make of errant transactions.
+// Change implements binlog.Inspector. It classifies transactions as the watchers classify errant ones.
 func (r *Reader) Change(ctx context.Context, set topology.GTIDSet) (string, error) {
 	return errant.Change(ctx, inspected{r}, set)
 }
 
-// inspected is an errant.Engines that needs only the account of the dump service.
+// inspected adapts a Reader to errant.Engines. It needs only the dump service's account.
 type inspected struct{ reader *Reader }
 
 // Look implements errant.Source.

@@ -23,7 +23,7 @@ import (
 //     stand-in is called afterwards is left out from then on.
 //   - A statement on an account, a view, a routine or an event is skipped if what it needs is missing. It changes no rows.
 
-// omissions is what a replay is doing about the tables that were left out.
+// omissions is a replay's state for handling the tables that the restore left out.
 type omissions struct {
 	pausing  bool             // the applier was told where to stop
 	standIns bool             // there may be some
@@ -40,7 +40,7 @@ var (
 		1128, 1524, 1305, 1360, 1539, 1477, 3185}
 )
 
-// goOn starts an applier again that stopped for what was left out. Otherwise it says why the applier stopped.
+// goOn restarts an applier that stopped at something that the restore left out. Otherwise it returns why the applier stopped.
 func (r *replay) goOn(ctx context.Context, executed topology.GTIDSet) error {
 	var number int
 	var message, gtid string
@@ -82,7 +82,7 @@ func (r *replay) goOn(ctx context.Context, executed topology.GTIDSet) error {
 	return stopped
 }
 
-// namedIn are those of the tables that a statement about tables may name.
+// namedIn returns those of tables that the transaction's DDL statement may name.
 func namedIn(t logged, tables []snapshot.TableID) []snapshot.TableID {
 	if reachOf(t.statement) == nothing {
 		return nil
@@ -91,7 +91,7 @@ func namedIn(t logged, tables []snapshot.TableID) []snapshot.TableID {
 	return slices.DeleteFunc(slices.Clone(tables), func(id snapshot.TableID) bool { return !names.hasTable(id) })
 }
 
-// missing are the tables that were left out and have not been made since.
+// missing returns the tables that the restore left out and the replay has not created since.
 func (r *replay) missing(ctx context.Context) (ids []snapshot.TableID, err error) {
 	for _, id := range r.LeftOut {
 		var there int
@@ -105,7 +105,7 @@ func (r *replay) missing(ctx context.Context) (ids []snapshot.TableID, err error
 	return ids, nil
 }
 
-// applyAll starts the applier without a filter, stand-ins or an end.
+// applyAll drops any placeholder tables, and starts the applier without filters or an UNTIL condition.
 func (r *replay) applyAll(ctx context.Context) error {
 	if r.standIns {
 		if err := r.dropStandIns(ctx); err != nil {
@@ -119,7 +119,7 @@ func (r *replay) applyAll(ctx context.Context) error {
 // mostSkipNotes bounds how many skipped statements get a note of their own.
 const mostSkipNotes = 50
 
-// skip counts a statement as executed.
+// skip adds the failed transaction to gtid_purged, notes that, and restarts the applier.
 func (r *replay) skip(ctx context.Context, e *StoppedError) error {
 	if r.skipped++; r.skipped <= mostSkipNotes {
 		r.note(fmt.Sprintf("the replay skipped transaction %s (%s), for this server lacks what it needs: %s", e.GTID, e.Statement, e.Message),
@@ -152,7 +152,7 @@ func (r *replay) ignoreRows(ctx context.Context, executed topology.GTIDSet, miss
 	return r.exec(ctx, fmt.Sprintf(ignoreTablesSQL, strings.Join(names, ", ")), start)
 }
 
-// standIn has the applier execute one statement while empty tables stand in for missing ones.
+// standIn creates empty placeholders for the missing tables, and lets the applier execute one statement.
 func (r *replay) standIn(ctx context.Context, t logged, missing []snapshot.TableID) error {
 	r.standIns, r.pausing = true, true
 	if err := r.defineTables(ctx, makeStandInSQL, missing); err != nil {
@@ -162,7 +162,7 @@ func (r *replay) standIn(ctx context.Context, t logged, missing []snapshot.Table
 	return r.exec(ctx, noFiltersSQL, fmt.Sprintf(startThroughSQL, t.gtid))
 }
 
-// dropStandIns drops the stand-ins, under whatever names they have now. Those names are left out.
+// dropStandIns drops the placeholder tables under their current names, which then count as left out.
 func (r *replay) dropStandIns(ctx context.Context) error {
 	var found []snapshot.TableID
 	var id snapshot.TableID
@@ -176,7 +176,7 @@ func (r *replay) dropStandIns(ctx context.Context) error {
 	return r.defineTables(ctx, dropStandInSQL, found)
 }
 
-// defineTables runs a statement for each table, unlogged.
+// defineTables runs a statement for each table, without binary logging.
 func (r *replay) defineTables(ctx context.Context, format string, tables []snapshot.TableID) error {
 	if len(tables) == 0 {
 		return nil
@@ -191,7 +191,7 @@ func (r *replay) defineTables(ctx context.Context, format string, tables []snaps
 	})
 }
 
-// unlogged gives do a session that writes past the binary log and past super_read_only.
+// unlogged runs do with sql_log_bin=0, and with super_read_only turned off meanwhile.
 func (r *replay) unlogged(ctx context.Context, do func(*sql.Conn) error) (err error) {
 	before, _, err := variables.Change(ctx, r.db, []variables.Setting{{Name: "super_read_only", Value: "OFF"}})
 	defer func() {

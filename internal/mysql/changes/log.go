@@ -94,7 +94,7 @@ func hasReplica(ctx context.Context, cn *sql.Conn, uuid string) (has bool, err e
 	return has, err
 }
 
-// link is how a replica hears from its source.
+// link is the state of a replica's connection to its source.
 type link struct {
 	source                     string // its UUID
 	receives, applies, delayed bool
@@ -112,7 +112,7 @@ func (l *link) relays(executed topology.GTIDSet) bool {
 	return !executed.Empty() && executed.OfServer(l.source).Empty()
 }
 
-// linkOf is nil for a server that is no replica.
+// linkOf reads the state of the replication link. It returns nil if the server is not a replica.
 func linkOf(ctx context.Context, conn *sql.Conn) (*link, error) {
 	var l link
 	var received string

@@ -15,13 +15,13 @@ const (
 	cascadesAreLogged  = 1 << 4 // USE_SQL_FOREIGN_KEY_F, since MySQL 9.6
 )
 
-// withoutSecondCascade returns an event whose deletions do not cascade where it is applied, if the log has what they
-// cascaded to. MySQL 9.7 keeps the children of a row that REPLACE writes again, and logs a deletion and an insertion.
-// An applier would delete those children, or stop at them.
+// withoutSecondCascade turns foreign key checks off in a delete event whose cascaded changes are in the log already. MySQL 9.7 logs
+// REPLACE as a delete and an insert, but keeps the row's children. An applier would delete those children, or fail on them.
 func withoutSecondCascade(payloads *event.Payloads, raw []byte) ([]byte, error) {
 	return payloads.Edit(raw, cascadesAgain, func(raw []byte) { raw[rowsFlagsAt] |= noForeignKeyChecks })
 }
 
+// cascadesAgain reports whether an applier would cascade a delete event whose cascaded changes are in the log already.
 func cascadesAgain(raw []byte) bool {
 	return event.Type(raw) == replication.DELETE_ROWS_EVENTv2 && len(raw) > rowsFlagsAt &&
 		raw[rowsFlagsAt]&(cascadesAreLogged|noForeignKeyChecks) == cascadesAreLogged

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// moment is a date, a time, or both, in its parts, as MySQL stores them: not
-// necessarily one that a calendar has.
+// moment is a MySQL date, time or both, in its parts. It need not be a valid calendar date.
 type moment struct {
 	negative          bool
 	year, month, day  int
@@ -49,7 +48,7 @@ func (m moment) time(dst []byte) []byte {
 	return binary.LittleEndian.AppendUint32(dst, uint32(m.micro))
 }
 
-// microsOf is a fraction of a second of one to three bytes: two digits in each.
+// microsOf returns the microseconds of a fraction of one to three bytes, each of which holds two digits.
 func microsOf(fraction []byte) int {
 	micros := int(big(fraction))
 	for range 3 - len(fraction) {

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// omitter takes out of a history what a replay is to leave out.
+// omitter filters the statements and rows that binlog.Omit excludes out of a replay.
 type omitter struct {
 	omit binlog.Omit
 	// second says that the next event is the second of its transaction.
@@ -22,7 +22,7 @@ type omitter struct {
 	grantTables []string
 }
 
-// send gives an event of a transaction to send, or what stands for it.
+// send passes an event to send unless it is omitted. An omitted statement becomes an empty transaction.
 func (o *omitter) send(e binlog.Event, send func(raw []byte) error) error {
 	alone := o.second && e.Ends
 	if o.second = e.Begins; e.Begins {
@@ -80,7 +80,8 @@ func (o *omitter) ofGrantTable(raw []byte) bool {
 	return false
 }
 
-// startStatements start a replay. The server leaves out the rows of other tables itself, also within compressed transactions.
+// startStatements returns the statements that start a replay. A replication filter drops the rows of other tables, also inside compressed
+// transactions.
 func startStatements(omit binlog.Omit) []string {
 	if len(omit.AllButRowsOf) == 0 {
 		return []string{noFiltersSQL, startReplicaSQL}

@@ -26,10 +26,9 @@ import (
 
 var _ binlog.Player = (*Player)(nil)
 
-// Player brings a part of history into a restored server, which replicates it from
-// this program: so MySQL itself applies what MySQL logged. The server must reach
-// this machine, on which a port is open as long as that takes, for an account that exists as long.
-// The link has TLS if the session with the server has.
+// Player replays binary log history into a restored server. It acts as a replication source, so MySQL itself applies the events. The
+// server must be able to reach this machine, where a port and an account exist only during the replay. The link uses TLS if the
+// session with the server does.
 type Player struct {
 	// Synced has the server sync each commit as it is set to. A replay is then slower, and can be resumed after a power cut.
 	Synced bool
@@ -43,13 +42,12 @@ func NewPlayer(config mysql.Config) *Player {
 	return &Player{config: config, patience: 10 * time.Minute}
 }
 
-// ErrNotAsLeft says that a server is not what a restore left, nor a replay that broke
-// off: nothing was done to it.
+// ErrNotAsLeft says that a server is not in the state that a restore or an interrupted replay left. Nothing was done to it.
 var ErrNotAsLeft = errors.New("the server is not as the restore left it")
 
-// Play implements binlog.Player. The server may be closed (super_read_only). It must not be a replica, except after an
-// earlier Play that was killed. What it has already executed of the history is left out. Whether the play succeeded or
-// not, the server is no replica afterwards, has its own settings again, and has what it executed on disk.
+// Play implements binlog.Player. The server may have super_read_only on. It must not be a replica, except after a killed Play. Transactions
+// that it has executed are skipped. Even after a failure, the server ends up as no replica, with its own settings, and with all that it
+// executed on disk.
 func (p *Player) Play(ctx context.Context, wanted binlog.Replay) ([]snapshot.Note, error) {
 	db := open(p.config)
 	defer db.Close()
@@ -62,7 +60,7 @@ func (p *Player) Play(ctx context.Context, wanted binlog.Replay) ([]snapshot.Not
 	return r.notes, err
 }
 
-// replay is one call of Play.
+// replay is the state of one call of Player.Play.
 type replay struct {
 	binlog.Replay
 	player *Player
@@ -164,7 +162,8 @@ func (r *replay) check(ctx context.Context) (version string, err error) {
 // cleanTimeout bounds how long a server takes to stop the replay and write it to disk.
 const cleanTimeout = 2 * time.Minute
 
-// clean ends the link. If a step fails, the link stays, so that the next try of the restore does the rest.
+// clean stops replication, restores the settings, syncs the logs and removes the link. If a step fails, the link stays, so that the next
+// attempt of the restore does the rest.
 func (r *replay) clean(ctx context.Context, before []variables.Setting) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanTimeout)
 	defer cancel()
@@ -190,14 +189,14 @@ func (r *replay) exec(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// note adds a note, unless it is there.
+// note adds a note unless it is a duplicate.
 func (r *replay) note(text, statement string) {
 	if n := (snapshot.Note{Text: text, SQL: statement}); !slices.Contains(r.notes, n) {
 		r.notes = append(r.notes, n)
 	}
 }
 
-// hostSeenBy is this machine's address on the way to addr.
+// hostSeenBy returns the local IP address that this machine uses to connect to addr.
 func hostSeenBy(ctx context.Context, addr string) (string, error) {
 	dialer := net.Dialer{Timeout: connectTimeout}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
@@ -209,7 +208,7 @@ func hostSeenBy(ctx context.Context, addr string) (string, error) {
 	return host, err
 }
 
-// serve listens on a free port of host.
+// serve starts a replication source for h on a free port of host.
 func serve(ctx context.Context, host, version string, h *binlog.History, hasKeyring, useTLS bool) (*source, error) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {

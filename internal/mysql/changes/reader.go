@@ -54,7 +54,7 @@ func (r *Reader) Since(ctx context.Context, from, upto topology.GTIDSet, schema 
 	return g.result(), nil
 }
 
-// gatherer notes what the wanted transactions changed.
+// gatherer collects the row changes of the wanted transactions from binary log events.
 type gatherer struct {
 	wanted, found topology.GTIDSet
 	schema        snapshot.Schema
@@ -94,7 +94,7 @@ func newGatherer(wanted topology.GTIDSet, schema snapshot.Schema, memory snapsho
 	return g
 }
 
-// event takes one raw event and says whether more is needed.
+// event processes one raw event, and reports whether more events are needed.
 func (g *gatherer) event(raw []byte) (more bool, err error) {
 	g.changed.ReadBytes += int64(len(raw))
 	if g.changed.Whole != "" {
@@ -190,7 +190,7 @@ func (g *gatherer) statement(q event.Query) {
 	}
 }
 
-// head is the first words of a statement: no values, which may be secret.
+// head returns the first words of a statement, without values, which may be secret.
 func head(q event.Query) string {
 	tokens := q.Head(2 * headTokens)
 	if at := slices.IndexFunc(tokens, func(t sqltext.Token) bool { return t.Kind == sqltext.Literal }); at >= 0 {
@@ -204,7 +204,7 @@ func idOf(m *replication.TableMapEvent) snapshot.TableID {
 	return snapshot.TableID{Database: string(m.Schema), Name: string(m.Table)}
 }
 
-// rows notes the rows of an event.
+// rows records the changes of a rows event.
 func (g *gatherer) rows(e *replication.RowsEvent, images []byte) error {
 	id := idOf(e.Table)
 	isUpdate := e.Type() == replication.EnumRowsEventTypeUpdate
@@ -231,8 +231,8 @@ func (g *gatherer) rows(e *replication.RowsEvent, images []byte) error {
 	return g.changed.LimitMemory(g.memory)
 }
 
-// decode notes each row of an event. watched says that the cascades need the updated columns. The error says why the log
-// cannot tell what became of the rows.
+// decode records each row of an event. watched says that cascades depend on which columns were updated. After an error, the table's
+// changes cannot be taken from the log.
 func (g *gatherer) decode(table *snapshot.Table, e *replication.RowsEvent, images []byte, watched bool) (err error) {
 	l, err := g.layoutOf(table, e)
 	if err != nil {
@@ -275,7 +275,7 @@ func (g *gatherer) layoutOf(table *snapshot.Table, e *replication.RowsEvent) (l 
 	return l, err
 }
 
-// result is what was gathered, when the log is at its end or enough was read.
+// result returns the collected changes, once reading has ended.
 func (g *gatherer) result() snapshot.Changed {
 	if missing := g.wanted.Minus(g.found); !missing.Empty() && g.changed.Whole == "" {
 		g.changed.Whole = fmt.Sprintf("the server's binary log lacks %s", missing)

@@ -11,17 +11,17 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// replacements finds, in the log of a replica, a REPLACE that cascaded there and not at its source: see withoutSecondCascade.
-// Within one statement it is a cascade, the deletion of the parent, and the insertion of a row with the same referred values.
+// replacements detects, in a replica's binary log, a REPLACE that cascaded there but not at its source (see withoutSecondCascade).
+// The pattern within one statement is a cascade, the parent's delete, and an insert with the same referenced values.
 type replacements struct {
 	cascaded bool     // the event before was of a cascade
 	deleted  [][]byte // the canonical rows whose deletion cascaded, since the last insertion
 }
 
-// maxIndexes is the most that a table has. REPLACE deletes at most one row for each before it inserts one.
+// maxIndexes is MySQL's limit on indexes per table. REPLACE deletes at most one row for each before it inserts.
 const maxIndexes = 64
 
-// noteReplacement takes each rows event. Only its first row can follow a cascade or a deletion.
+// noteReplacement checks a rows event for a REPLACE that cascaded. Only the event's first row can follow a cascade or a delete.
 func (g *gatherer) noteReplacement(e *replication.RowsEvent, images []byte) {
 	r := &g.replacements
 	follows := r.cascaded
@@ -39,7 +39,7 @@ func (g *gatherer) noteReplacement(e *replication.RowsEvent, images []byte) {
 	}
 }
 
-// firstRow is nil where the log does not have the whole row.
+// firstRow returns the first row of an event, or nil if the log does not have all its columns.
 func (g *gatherer) firstRow(table *snapshot.Table, e *replication.RowsEvent, images []byte) []byte {
 	l, err := g.layoutOf(table, e)
 	if err != nil {
@@ -67,7 +67,7 @@ func (g *gatherer) warnOfReplacement(parent *snapshot.Table, inserted []byte) {
 	}
 }
 
-// agreeIn reports whether two canonical rows have the same values in some columns. Rows that are not known may have.
+// agreeIn reports whether two canonical rows have the same values in these columns. An unknown (nil) row counts as equal.
 func agreeIn(columns []string, t *snapshot.Table, a, b []byte) bool {
 	if a == nil || b == nil {
 		return true

@@ -12,7 +12,7 @@ import (
 // connectTimeout bounds the TCP connect.
 const connectTimeout = 5 * time.Second
 
-// open returns sessions of the server's account for statements that may take long.
+// open returns a connection pool without statement timeouts.
 func open(c mysql.Config) *sql.DB {
 	return sql.OpenDB(c.Account.Connector(c.Login().UnlimitedConfig(connectTimeout)))
 }

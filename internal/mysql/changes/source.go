@@ -20,7 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// source is what a replica needs of a MySQL server to replicate a history from it.
+// source is a minimal MySQL replication source that serves a binary log history to the replaying server.
 type source struct {
 	listener       net.Listener
 	config         *server.Server
@@ -59,7 +59,7 @@ func (s *source) close() {
 	s.running.Wait()
 }
 
-// failure is why nothing more comes, nil while all is well.
+// failure returns why the source has stopped, or nil while it runs.
 func (s *source) failure() error {
 	if s.ctx.Err() == nil {
 		return nil
@@ -173,7 +173,7 @@ func (s *session) HandleBinlogDumpGTID(has *gomysql.MysqlGTIDSet) (*replication.
 	return nil, errClosed
 }
 
-// beginFeed ends the feed of an earlier connection, and returns the context of a new one.
+// beginFeed cancels the event stream of an earlier connection, and returns the context for a new one.
 func (s *source) beginFeed() (context.Context, context.CancelFunc) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -189,7 +189,7 @@ func (s *source) beginFeed() (context.Context, context.CancelFunc) {
 // The source names itself, and a log file that does not exist.
 const sourceID, sourceFile = 0xfffffffe, "replay.000001"
 
-// feed gives the history to a stream, but for what the replica has.
+// feed sends the history to a replica, except for the transactions in has.
 func (s *source) feed(ctx context.Context, stream *stream, has topology.GTIDSet) error {
 	add := func(raw []byte) error {
 		if !s.hasKeyring {

@@ -9,15 +9,15 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/event"
 )
 
-// fileChanges tells a replica where a history goes on in another file of the binary log, which the store does not record. Each file
-// numbers its transactions from 1, and a parallel applier stops with error 1755 if the numbers go back without a rotate event.
+// fileChanges generates rotate events where a history crosses binary log files, which the store does not record. Each file numbers its
+// transactions from 1, and a parallel applier stops with error 1755 if the numbers go back without a rotate event.
 type fileChanges struct {
 	parser       *replication.BinlogParser
 	format, told []byte // the latest format description, and the latest that was sent
 	sequence     int64  // of the latest transaction
 }
 
-// describe takes a format description.
+// describe records a format description event.
 func (f *fileChanges) describe(format []byte) error {
 	f.parser, f.format = replication.NewBinlogParser(), continued(format)
 	if _, err := f.parser.Parse(f.format); err != nil {
@@ -48,8 +48,8 @@ func hasChecksums(format []byte) bool {
 	return replication.BinlogChecksum(format[len(format)-checksumBytes-1]) == replication.BINLOG_CHECKSUM_ALG_CRC32
 }
 
-// continued is a format description that says that its server has not just
-// started: without a time of creation, which follows the versions of format and server.
+// continued returns a copy of a format description event with its creation time zeroed, which tells a replica that the source has
+// not just restarted.
 func continued(format []byte) []byte {
 	format = append([]byte(nil), format...)
 	const created = replication.EventHeaderSize + 2 + 50

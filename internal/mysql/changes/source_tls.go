@@ -35,7 +35,7 @@ func (s *source) linkStatement() string {
 	return fmt.Sprintf(changeSourceSQL, s.port(), ssl)
 }
 
-// writerOf returns where the events for a replica that has logged in are written. It refuses one that should have TLS and has not.
+// writerOf returns the writer for the events to a logged-in replica. It refuses a replica that must use TLS and does not.
 func (s *source) writerOf(c *server.Conn) (io.Writer, error) {
 	if _, secure := c.Conn.Conn.(*tls.Conn); s.useTLS && !secure {
 		return nil, errors.New("the replica connected without TLS")

@@ -10,17 +10,17 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// reach is what a statement in the binary log may have done to rows.
+// reach is the scope of the rows that a statement in the binary log may have changed.
 type reach int
 
 const (
-	nothing   reach = iota // to none
-	named                  // to those of the tables that it names
-	databases              // to those of the databases that it names
+	nothing   reach = iota // no rows
+	named                  // rows of the tables that it names
+	databases              // rows of the databases that it names
 	anything               // not known
 )
 
-// harmless are the beginnings of statements that change no rows of base tables. ROLLBACK is none: it undoes logged rows.
+// harmless begin the statements that change no rows of base tables. ROLLBACK is not one: it undoes logged rows.
 var harmless = []string{
 	"BEGIN", "START TRANSACTION", "COMMIT", "SAVEPOINT", "RELEASE SAVEPOINT", "XA",
 	"CREATE DATABASE", "CREATE SCHEMA", "ALTER DATABASE", "ALTER SCHEMA",
@@ -40,23 +40,23 @@ var harmless = []string{
 var aboutAccounts = []string{"CREATE USER", "ALTER USER", "DROP USER", "RENAME USER", "CREATE ROLE", "DROP ROLE", "SET PASSWORD",
 	"SET DEFAULT ROLE", "GRANT", "REVOKE"}
 
-// aboutTables are the beginnings of statements that reach the tables they name.
+// aboutTables begin the statements that may change the tables they name.
 var aboutTables = []string{"CREATE TABLE", "ALTER TABLE", "DROP TABLE", "DROP TABLES", "TRUNCATE", "RENAME TABLE", "RENAME TABLES",
 	"CREATE INDEX", "CREATE UNIQUE INDEX",
 	"CREATE FULLTEXT INDEX", "CREATE SPATIAL INDEX", "DROP INDEX", "OPTIMIZE", "REPAIR", "IMPORT TABLE", "CHECK TABLE"}
 
 var aboutDatabases = []string{"DROP DATABASE", "DROP SCHEMA"}
 
-// headTokens is the length of the longest beginning.
+// headTokens is the number of tokens in the longest statement prefix.
 const headTokens = 4
 
-// begins reports whether a statement has one of these beginnings for certain.
+// begins reports whether a statement certainly starts with one of these keyword sequences.
 func begins(q event.Query, beginnings ...string) bool {
 	head := q.Head(headTokens)
 	return slices.ContainsFunc(beginnings, func(beginning string) bool { return sqltext.Begins(head, beginning) })
 }
 
-// reachOf judges a statement by how it begins. What cannot be read for certain may have done anything.
+// reachOf classifies a statement by its first keywords. One that cannot be parsed with certainty may have changed anything.
 func reachOf(q event.Query) reach {
 	switch {
 	case begins(q, harmless...), begins(q, aboutAccounts...), len(q.Head(1)) == 0:
@@ -81,7 +81,7 @@ func tablesOf(q event.Query, r reach, schema *snapshot.Schema) (ids []snapshot.T
 	return ids
 }
 
-// mentions are the names that a statement may have.
+// mentions holds the identifiers that a statement may contain.
 type mentions struct {
 	names    map[string]bool // in lower case
 	database string          // the statement's default one
@@ -102,8 +102,8 @@ func namesIn(q event.Query) mentions {
 	return m
 }
 
-// has reports whether the statement may name something. Names beyond ASCII all count as one: the client's character set
-// writes them in its own way.
+// has reports whether the statement may contain name. All non-ASCII names count as equal, because their bytes depend on the client's
+// character set.
 func (m mentions) has(name string) bool {
 	return !m.certain || m.names[strings.ToLower(name)] || m.foreign && isForeign(name)
 }

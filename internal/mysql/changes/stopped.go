@@ -51,7 +51,7 @@ func (e *StoppedError) Passing() bool {
 	return slices.Contains([]int{3, 1021, 1030, 1037, 1038, 1041, 1053, 1114, 1205, 1206, 1213, 1317}, e.Number)
 }
 
-// logged is what a transaction of the binary log does.
+// logged is the GTID, statement and changed tables of one transaction in the binary log.
 type logged struct {
 	gtid      topology.GTIDSet
 	statement event.Query // empty for one of rows alone
@@ -60,8 +60,7 @@ type logged struct {
 
 var errFound = errors.New("the transaction is found")
 
-// find reads the history for the first transaction that a server which holds has lacks, and that is such. Its gtid is
-// empty if there is none.
+// find returns the first transaction of the history that is not in has and satisfies such. Its gtid is empty if there is none.
 func (r *replay) find(ctx context.Context, has topology.GTIDSet, such func(logged) bool) (logged, error) {
 	parser := replication.NewBinlogParser()
 	parser.SetRowsEventDecodeFunc(func(*replication.RowsEvent, []byte) error { return nil })
@@ -115,7 +114,7 @@ func shown(statement string) string {
 	return strings.Join(words, " ")
 }
 
-// aroundReason is what the server's message has around its reason: the worker and the place in a file that does not
+// aroundReason matches the parts of an applier's error message that are dropped: the worker, the position in a file that does not
 // exist, and the whole statement.
 var aroundReason = regexp.MustCompile(
 	`(?s)^Worker \d+ failed executing transaction .*?end_log_pos \d+; |\. Query: '.*|; the event's \w+ log .*`)

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// longestLook is how long the server is left alone between two looks at it. After its applier was started it is less.
+	// longestLook and shortestLook bound the wait between two probes of the server. It is shortest after the applier starts.
 	longestLook, shortestLook = 500 * time.Millisecond, 20 * time.Millisecond
-	// answerTimeout bounds one look.
+	// answerTimeout limits one probe.
 	answerTimeout = time.Minute
-	// quietWait is how long a replay stands still before it says why.
+	// quietWait is how long a replay makes no progress before it reports why.
 	quietWait = 5 * time.Second
 )
 
-// threads is how a replaying server is at one moment.
+// threads is the state of a replaying server's replication threads at one moment.
 type threads struct {
 	executed            topology.GTIDSet
 	receiving, applying bool
@@ -30,8 +30,8 @@ type threads struct {
 	gtid, state string
 }
 
-// watch returns when the server has executed all, or cannot. A replay that does not advance says what it waits for.
-// It gives up after the player's patience, unless the server is at work: an ALTER TABLE may take hours.
+// watch returns when the server has executed the whole history, or cannot. It reports what a stalled replay waits for, and gives
+// up after the Player's idleTimeout, unless the server is working: an ALTER TABLE may take hours.
 func (r *replay) watch(ctx context.Context) error {
 	total := r.History.GTIDs.Count()
 	var done, sent int64
@@ -72,7 +72,7 @@ func (r *replay) watch(ctx context.Context) error {
 	}
 }
 
-// look waits so long for the end of the replay, and reads how the server is.
+// look waits up to wait for the replay to end, then reads the server's replication state.
 func (r *replay) look(ctx context.Context, wait time.Duration) (t threads, err error) {
 	limited, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
@@ -94,7 +94,7 @@ func (r *replay) look(ctx context.Context, wait time.Duration) (t threads, err e
 	return t, err
 }
 
-// waitsFor names what a replay that stands still waits for, and says whether the server is at work.
+// waitsFor returns what a stalled replay waits for, and whether the server is executing a transaction.
 func (t threads) waitsFor(allSent bool) (what string, atWork bool) {
 	state := strings.ToLower(t.state)
 	switch {

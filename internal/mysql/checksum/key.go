@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/verify"
 )
 
-// inRange is a SELECT from its FROM on, for the first rows of a range.
+// inRange returns the FROM, WHERE, ORDER BY and LIMIT clauses that select the first rows of a key range.
 func inRange(t verify.Table, r verify.Range, limit int) string {
 	where := "TRUE"
 	if r.After != nil {
@@ -31,7 +31,7 @@ func inRange(t verify.Table, r verify.Range, limit int) string {
 	return fmt.Sprintf("%s WHERE %s ORDER BY %s LIMIT %d", from(t), where, strings.Join(order, ", "), limit)
 }
 
-// atKey is a SELECT from its FROM on, for one row.
+// atKey returns the FROM and WHERE clauses that select the row with this key.
 func atKey(t verify.Table, key verify.Key) string { return from(t) + " WHERE " + equal(t.Key, key) }
 
 func from(t verify.Table) string {
@@ -46,7 +46,7 @@ func equal(columns []verify.Column, key verify.Key) string {
 	return strings.Join(parts, " AND ")
 }
 
-// beyond is the condition for rows after a key, or before it. MySQL uses no index range for (a, b) > (1, 2).
+// beyond returns the SQL condition for rows that sort after key, or before it. MySQL uses no index range for (a, b) > (1, 2).
 func beyond(columns []verify.Column, key verify.Key, after bool) string {
 	var parts []string
 	for i, c := range columns {
@@ -55,6 +55,7 @@ func beyond(columns []verify.Column, key verify.Key, after bool) string {
 	return strings.Join(parts, " OR ")
 }
 
+// unequal returns the SQL condition that column c is greater than v, or less.
 func unequal(c verify.Column, v verify.Value, greater bool) string {
 	name := sqltext.Identifier(c.Name)
 	switch {
@@ -73,7 +74,7 @@ func unequal(c verify.Column, v verify.Value, greater bool) string {
 	return name + " < " + v.SQL
 }
 
-// keyValues selects what keyOf reads.
+// keyValues returns the select list of the table's key columns, in the form that keyOf parses.
 func keyValues(t verify.Table) string {
 	var parts []string
 	for _, c := range t.Key {
@@ -97,6 +98,7 @@ func keyOf(t verify.Table, values []string) verify.Key {
 	return key
 }
 
+// valueOf converts a key column's raw value into an SQL literal and a text for display.
 func valueOf(c verify.Column, raw string) verify.Value {
 	switch c.Type {
 	case "tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "year", "enum", "set", "bit":

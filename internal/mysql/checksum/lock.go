@@ -14,7 +14,8 @@ import (
 // innoDB is the engine that has row locks and snapshots.
 const innoDB = "InnoDB"
 
-// Lock takes one lock and then waits for nothing at this server, so no transaction is rolled back for a deadlock with it.
+// Lock takes a shared lock on the row with this key, or on the table if key is nil or the engine is not InnoDB. It waits for nothing
+// else while it holds the lock, so it causes no deadlock.
 func (s *server) Lock(ctx context.Context, t verify.Table, key verify.Key) (unlock func() error, err error) {
 	if key == nil || t.Engine != innoDB {
 		_, unlock, err = s.hold(ctx, "UNLOCK TABLES", fmt.Sprintf(lockTableSQL, t.Name))
@@ -24,7 +25,7 @@ func (s *server) Lock(ctx context.Context, t verify.Table, key verify.Key) (unlo
 	return unlock, err
 }
 
-// Snapshot reads a table of another engine than InnoDB at once.
+// Snapshot opens a consistent snapshot of a table, to checksum later. A table that is not InnoDB is checksummed at once.
 func (s *server) Snapshot(ctx context.Context, t verify.Table) (verify.Snapshot, error) {
 	statement := fmt.Sprintf("SELECT %s FROM %s", total(rowHash(t)), t.Name)
 	if t.Engine != innoDB {
@@ -39,6 +40,7 @@ func (s *server) Snapshot(ctx context.Context, t verify.Table) (verify.Snapshot,
 	return snapshot{s, conn, statement, release}, nil
 }
 
+// snapshot is an open consistent-read transaction on one table. It implements verify.Snapshot.
 type snapshot struct {
 	server    *server
 	conn      *sql.Conn
@@ -46,6 +48,7 @@ type snapshot struct {
 	release   func() error
 }
 
+// Sum checksums the whole table and closes the snapshot.
 func (s snapshot) Sum(ctx context.Context) (verify.Sum, error) {
 	defer s.Close()
 	return sumOf(s.server.yielding(ctx, s.conn, s.statement))
@@ -53,12 +56,13 @@ func (s snapshot) Sum(ctx context.Context) (verify.Sum, error) {
 
 func (s snapshot) Close() { _ = s.release() } // the session is closed when it fails
 
+// readAlready is the verify.Snapshot of a non-InnoDB table, whose checksum was taken at once.
 type readAlready verify.Sum
 
 func (r readAlready) Sum(context.Context) (verify.Sum, error) { return verify.Sum(r), nil }
 func (readAlready) Close()                                    {}
 
-// hold runs statements that take locks, in a session that the server ends when it is idle. release runs the statement end.
+// hold runs the statements in take, on a session that the server closes when it is idle. release runs the statement end.
 func (s *server) hold(ctx context.Context, end string, take ...string) (conn *sql.Conn, release func() error, err error) {
 	if conn, err = s.session(ctx); err != nil {
 		return nil, nil, err

@@ -34,7 +34,7 @@ func (s *server) ask(ctx context.Context, statement string) ([][]string, error) 
 	return s.query(ctx, s.db, askTimeout, statement)
 }
 
-// value runs a short statement that always gives one value.
+// value runs a short query that always returns one value.
 func (s *server) value(ctx context.Context, statement string) (string, error) {
 	rows, err := s.ask(ctx, statement)
 	if err != nil {
@@ -60,8 +60,8 @@ func (s *server) read(ctx context.Context, statement string) ([][]string, error)
 	return s.yielding(ctx, conn, statement)
 }
 
-// yielding kills its statement when ctx ends, for the server would go on with it, and when a session waits for a table:
-// all writers would queue behind an ALTER TABLE that waits for the statement.
+// yielding runs a long query, and kills it when ctx ends or another session waits for a table. Otherwise the server would continue
+// with it, and all writers would queue behind an ALTER TABLE that waits for it.
 func (s *server) yielding(ctx context.Context, conn *sql.Conn, statement string) ([][]string, error) {
 	id, err := s.query(ctx, conn, askTimeout, sessionSQL)
 	if err != nil {
@@ -97,6 +97,7 @@ func (s *server) query(ctx context.Context, q conn.Querier, timeout time.Duratio
 	return rows, s.explain(err)
 }
 
+// explain adds the server's address to err and masks row values. Lock and query timeouts and deadlocks become verify.ErrBusy.
 func (s *server) explain(err error) error {
 	if err == nil {
 		return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/verify"
 )
 
+// Tables lists the user tables with their creation times and estimated row counts.
 func (s *server) Tables(ctx context.Context) (map[verify.Name]verify.Listing, error) {
 	tables, err := s.query(ctx, s.db, readTimeout, tablesSQL)
 	if err != nil {
@@ -30,7 +31,8 @@ func (s *server) Tables(ctx context.Context) (map[verify.Name]verify.Listing, er
 	return out, nil
 }
 
-// Describe does not use SHOW CREATE TABLE, whose text depends on the version and on how the table was made.
+// Describe reads a table's columns and indexes from information_schema. SHOW CREATE TABLE would depend on the version and on how the table
+// was made.
 func (s *server) Describe(ctx context.Context, name verify.Name) (verify.Table, error) {
 	t := verify.Table{Name: name}
 	where := fmt.Sprintf("TABLE_SCHEMA = %s AND TABLE_NAME = %s", sqltext.String(name.Database), sqltext.String(name.Table))
@@ -66,9 +68,10 @@ var (
 	introducer   = regexp.MustCompile(`\b_[a-z0-9]+(\\?')`)
 )
 
+// expression removes character set introducers from an SQL expression, and puts it in parentheses.
 func expression(text string) string { return "(" + introducer.ReplaceAllString(text, "$1") + ")" }
 
-// addColumn takes a row of columnsSQL.
+// addColumn adds to t the column that a row of columnsSQL describes.
 func addColumn(t *verify.Table, number int, row []string) {
 	c := verify.Column{Name: row[0], Type: row[1], Charset: row[2], Collation: row[3], Members: strings.Count(row[4], "','") + 1}
 	fullType, nullable, extra, hasDefault, value, generated := row[4], row[5] == "YES", row[6], row[7] == "1", row[8], row[9]
@@ -93,7 +96,8 @@ func addColumn(t *verify.Table, number int, row []string) {
 	}
 }
 
-// addIndex takes the rows of indexesSQL for one index. The first index that tells all rows apart becomes the table's key.
+// addIndex adds to t the index that parts, its rows of indexesSQL, describe. The first index that identifies every row becomes the
+// table's key.
 func addIndex(t *verify.Table, parts [][]string) {
 	name, unique, visible := parts[0][0], parts[0][1] == "0", parts[0][2] == "YES"
 	var key []verify.Column

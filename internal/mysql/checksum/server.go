@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/verify"
 )
 
-// server implements verify.Server.
+// server reads table definitions and checksums at one MySQL server. It implements verify.Server.
 type server struct {
 	cfg mysql.Config
 	db  *sql.DB
@@ -26,7 +26,7 @@ type server struct {
 	killing sync.WaitGroup
 }
 
-// Open does not connect yet.
+// Open returns a verify.Server for cfg. It connects on first use.
 func Open(cfg mysql.Config) (verify.Server, error) {
 	db, err := mysql.OpenPool(cfg, variables)
 	if err != nil {
@@ -37,7 +37,7 @@ func Open(cfg mysql.Config) (verify.Server, error) {
 	return &server{cfg: cfg, db: db}, nil
 }
 
-// sessions are one for a lock, one that reads, and one that watches the reader.
+// sessions is the pool size: one session holds a lock, one reads, and one watches the reader.
 const sessions = 3
 
 func (s *server) Close() {
@@ -45,6 +45,7 @@ func (s *server) Close() {
 	_ = s.db.Close()
 }
 
+// Check returns the server's UUID, or a *verify.DeniedError if the account cannot read and lock every table.
 func (s *server) Check(ctx context.Context) (string, error) {
 	defer func() { // a session keeps the privileges that it began with
 		s.db.SetMaxIdleConns(0)
@@ -83,7 +84,8 @@ var (
 	gtidOwner     = regexp.MustCompile(`#\d+`)
 )
 
-// Position reads gtid_owned too, and first: a commit shows its rows and frees their locks before its GTID is in gtid_executed.
+// Position returns the GTIDs that are executed or being committed. It reads gtid_owned first, because a commit shows its rows and frees
+// their locks before its GTID is in gtid_executed.
 func (s *server) Position(ctx context.Context) (all topology.GTIDSet, err error) {
 	for _, statement := range []string{ownedSQL, executedSQL} {
 		text, err := s.value(ctx, statement)
@@ -99,6 +101,7 @@ func (s *server) Position(ctx context.Context) (all topology.GTIDSet, err error)
 	return all, nil
 }
 
+// Await waits up to verify.LockFor for the server to execute set. It fails if the server is behind and replication is stopped.
 func (s *server) Await(ctx context.Context, set topology.GTIDSet) (bool, error) {
 	late, err := s.value(ctx, fmt.Sprintf(awaitSQL, sqltext.String(set.String()), verify.LockFor.Seconds()))
 	if err != nil || late == "0" {
@@ -111,6 +114,7 @@ func (s *server) Await(ctx context.Context, set topology.GTIDSet) (bool, error) 
 	return false, err
 }
 
+// Bound returns the key of the nth row after the given key, or nil if there are fewer rows.
 func (s *server) Bound(ctx context.Context, t verify.Table, after verify.Key, n int) (verify.Key, error) {
 	rows, err := s.read(ctx, fmt.Sprintf("SELECT %s %s OFFSET %d", keyValues(t), inRange(t, verify.Range{After: after}, 1), n-1))
 	if err != nil || len(rows) == 0 {
@@ -119,14 +123,17 @@ func (s *server) Bound(ctx context.Context, t verify.Table, after verify.Key, n 
 	return keyOf(t, rows[0]), nil
 }
 
+// Sum returns the count and checksum of up to limit rows in a key range.
 func (s *server) Sum(ctx context.Context, t verify.Table, r verify.Range, limit int) (verify.Sum, error) {
 	return sumOf(s.read(ctx, fmt.Sprintf("SELECT %s FROM (SELECT %s AS h %s) AS chunk", total("h"), rowHash(t), inRange(t, r, limit))))
 }
 
+// Row returns the checksum of the row with this key.
 func (s *server) Row(ctx context.Context, t verify.Table, key verify.Key) (verify.Sum, error) {
 	return sumOf(s.ask(ctx, "SELECT "+total(rowHash(t))+" "+atKey(t, key)))
 }
 
+// Rows returns the key and hash of up to limit rows in a key range.
 func (s *server) Rows(ctx context.Context, t verify.Table, r verify.Range, limit int) ([]verify.Row, error) {
 	rows, err := s.read(ctx, fmt.Sprintf("SELECT %s, %s %s", rowHash(t), keyValues(t), inRange(t, r, limit)))
 	out := make([]verify.Row, len(rows))
@@ -141,7 +148,7 @@ func (s *server) Rows(ctx context.Context, t verify.Table, r verify.Range, limit
 
 var errNoHash = errors.New("the server gave no checksum for a row: raise max_allowed_packet")
 
-// sumOf reads the answer to total.
+// sumOf parses the row count and checksum that a query returned. It passes on err, the query's error.
 func sumOf(rows [][]string, err error) (verify.Sum, error) {
 	if err != nil {
 		return verify.Sum{}, err

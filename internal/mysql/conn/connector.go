@@ -46,7 +46,7 @@ func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
 	return cn, err
 }
 
-// noteCertificates lets the next handshake with secure, which is nil for plain text, set c.shown.
+// noteCertificates makes the next TLS handshake store the server's certificates in c.shown. secure is nil for plain text.
 func (c connector) noteCertificates(secure *tls.Config) {
 	if secure == nil {
 		return

@@ -7,7 +7,7 @@ import (
 	mysqldriver "github.com/go-sql-driver/mysql"
 )
 
-// keyring is asked at each login, for passwords change while connections are in use.
+// keyring supplies an account's current passwords. It is called at each login, because passwords are rotated while connections are in use.
 type keyring struct{ passwords func() []string }
 
 // WithKeyring returns the account with passwords that may change. passwords returns them, the newest first, or none for a.Password.
@@ -16,7 +16,7 @@ func (a Account) WithKeyring(passwords func() []string) Account {
 	return a
 }
 
-// Passwords returns those that the account may have at a server, the newest first. There is at least one.
+// Passwords returns the passwords that the account may currently have, the newest first. There is at least one.
 func (a Account) Passwords() []string {
 	if a.keyring != nil {
 		if all := a.keyring.passwords(); len(all) > 0 {
@@ -42,6 +42,7 @@ func (a Account) Connector(config *mysqldriver.Config) driver.Connector {
 	return keyringConnector{connector{config: config}, a}
 }
 
+// keyringConnector is a driver.Connector that tries each password of an account.
 type keyringConnector struct {
 	connector
 	account Account
@@ -58,7 +59,7 @@ func (c keyringConnector) Connect(ctx context.Context) (cn driver.Conn, err erro
 	return cn, err
 }
 
-// Accepted returns the account with the one password that the server takes now, for clients that cannot try several, such as a replica.
+// Accepted returns the account with the one password that the server accepts now, for clients that cannot try several, such as a replica.
 // It logs in only if there are several. If the server does not say, it guesses.
 func (l Login) Accepted(ctx context.Context) Account {
 	account := l.Account

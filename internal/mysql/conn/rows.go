@@ -33,7 +33,7 @@ func Column[T any](ctx context.Context, q Querier, query string, args ...any) (v
 	return values, err
 }
 
-// Texts returns the result of a query whatever its columns are, each value as the server sent it. NULL is empty.
+// Texts runs a query and returns all rows as strings, exactly as the server sent them. NULL is empty.
 func Texts(ctx context.Context, q Querier, query string) (all [][]string, err error) {
 	rows, err := q.QueryContext(ctx, query)
 	if err != nil {

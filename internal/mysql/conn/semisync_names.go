@@ -20,7 +20,7 @@ func OldSemiSyncNames(text string) string { return toOldSemiSync.Replace(text) }
 // NewSemiSyncNames is the reverse of OldSemiSyncNames.
 func NewSemiSyncNames(text string) string { return toNewSemiSync.Replace(text) }
 
-// renamers replace the first of each pair by the second, and back. An earlier pair wins.
+// renamers returns two replacers: from the first string of each pair to the second, and the reverse. An earlier pair wins.
 func renamers(pairs [][2]string) (forth, back *strings.Replacer) {
 	var there, home []string
 	for _, p := range pairs {

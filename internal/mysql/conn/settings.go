@@ -11,7 +11,7 @@ func SessionSettings() map[string]string { return maps.Clone(sessionSettings) }
 
 // sessionSettings maps each session variable that failoverd relies on to its value in SQL.
 var sessionSettings = map[string]string{
-	// With 0 the first look would begin a transaction that never ends. In it neither super_read_only (error 1192) nor
+	// With 0 the first status probe would begin a transaction that never ends. In it neither super_read_only (error 1192) nor
 	// gtid_next can be set.
 	"autocommit":            "1",
 	"completion_type":       "'NO_CHAIN'", // else COMMIT begins a transaction, or ends the session
@@ -29,7 +29,7 @@ var sessionSettings = map[string]string{
 	"collation_connection":  "utf8mb4_general_ci",
 	// Else information_schema says for a day that a table has no rows.
 	"information_schema_stats_expiry": "0",
-	// The pool's sessions rest between orders: a new one costs time and an answer of the majority.
+	// The pool's sessions are idle between operations: a new one costs time and an answer of the majority.
 	"wait_timeout":      "28800",
 	"net_read_timeout":  "30",
 	"net_write_timeout": "60",

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// SilenceError says that a server has given no sign of life.
+// SilenceError means that a server has not answered for a time.
 type SilenceError struct {
 	Addr string
 	For  time.Duration
@@ -19,8 +19,8 @@ func (e *SilenceError) Error() string {
 	return fmt.Sprintf("the MySQL server %s has not answered for %s", e.Addr, e.For)
 }
 
-// WhileAnswering returns a context for work whose statements may take any time. It ends, with a *SilenceError as its cause, when
-// the server has not answered a session of its own for limit. A refusal is an answer: the work reports that itself.
+// WhileAnswering returns a context for long statements, and pings the server on a separate session. The context is canceled with a
+// *SilenceError if the server does not answer for limit. A refusal counts as an answer, because the caller's own statements report it.
 func WhileAnswering(ctx context.Context, l Login, limit time.Duration) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	silence := time.AfterFunc(limit, func() { cancel(&SilenceError{l.Addr, limit}) })

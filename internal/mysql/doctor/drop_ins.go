@@ -21,14 +21,14 @@ const (
 	markStop2, markRewind2 = "failoverd-stop-2", "failoverd-rewind-2"
 )
 
-// dropIns is what a mysqld shows of how it was started.
+// dropIns holds the markers that failoverd's systemd drop-ins leave in a running mysqld. They show how it was started.
 type dropIns struct {
 	marks []string
 	// packageSocket is the socket of a mysqld that the postinst of a package started for itself. It is empty for any other.
 	packageSocket string
 }
 
-// readDropIns reads the marks. An account that may not read them sees none.
+// readDropIns reads the markers of the systemd drop-ins. An account that may not read them sees none.
 func readDropIns(ctx context.Context, cn *sql.Conn) dropIns {
 	var marks, socket sql.NullString
 	_ = cn.QueryRowContext(ctx, dropInMarkersSQL).Scan(&marks, &socket)
@@ -43,7 +43,7 @@ const (
 	outOfUnit  = `the drop-in is missing, or mysqld runs outside its unit ("systemctl status mysql" tells)`
 )
 
-// stopFinding says whether a stop is safe.
+// stopFinding checks that systemd makes mysqld read-only before it stops it.
 func (d dropIns) stopFinding(at position, name string) Finding {
 	switch {
 	case d.packageSocket != "":
@@ -58,7 +58,8 @@ func (d dropIns) stopFinding(at position, name string) Finding {
 	return at.met(name, "mysqld is made read-only before it stops")
 }
 
-// handOverFinding says whether a stop hands over. There is none while stopFinding asks for the drop-in.
+// handOverFinding checks that stopping a master's mysqld triggers a switchover first. It returns a zero Finding while stopFinding asks
+// for the drop-in.
 func (d dropIns) handOverFinding(at position, name string) Finding {
 	switch {
 	case !d.has(markStop) && at.chain.Policy.Durability != topology.Async:
@@ -74,7 +75,7 @@ func (d dropIns) handOverFinding(at position, name string) Finding {
 	return at.met(name, "a stop asks the watchers for a hand-over")
 }
 
-// rewindFinding says whether "failoverd rewind" did its work before this mysqld started.
+// rewindFinding checks that "failoverd rewind" ran before this mysqld started.
 func (d dropIns) rewindFinding(at position, name string) Finding {
 	switch ran, current := d.has(markRewind), d.has(markRewind2); {
 	case at.chain.Policy.Durability == topology.Async:

@@ -37,7 +37,7 @@ func (f Finding) withRemedy(mend string) Finding {
 	return f
 }
 
-// position is a server together with its chain and its duties there (master, semi-sync replica). Its methods create its findings.
+// position is a server together with its chain and its roles there (master, semi-sync replica). Its methods create its findings.
 type position struct {
 	chain    topology.Chain
 	server   topology.Server
@@ -46,10 +46,10 @@ type position struct {
 	acks, mayAck bool
 }
 
-// wholeChain is the empty position. It creates the findings that are about the chain and name no server.
+// wholeChain creates the findings that are about the chain and name no server.
 var wholeChain position
 
-// serverNamed returns a position that holds only a server's name.
+// serverNamed returns a context for findings that holds only a server's name.
 func serverNamed(name string) position { return position{server: topology.Server{Name: name}} }
 
 // Alone returns a chain of only this server, so that a server can be examined before it belongs to a product.
@@ -58,7 +58,7 @@ func Alone(server topology.Server) topology.Chain {
 	return topology.Chain{Policy: topology.DefaultPolicy(), Servers: []topology.Server{server}}
 }
 
-// positionIn returns the server's position in the chain.
+// positionIn returns the server together with its roles in the chain.
 func positionIn(chain topology.Chain, server topology.Server) position {
 	p := position{chain: chain, server: server, isMaster: server.Name == chain.Master()}
 	if chain.Policy.Durability == topology.SemiSync && !p.isMaster {

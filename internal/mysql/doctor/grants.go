@@ -14,6 +14,7 @@ var optionalPrivileges = []string{"REPLICATION CLIENT", "TRANSACTION_GTID_TAG", 
 // partOfSuper are privileges whose powers SUPER has too.
 var partOfSuper = []string{"SET_USER_ID", "SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER"}
 
+// isOptional reports whether a missing privilege deserves only a warning. missing lists all that the account lacks.
 func isOptional(privilege string, missing []string) bool {
 	hasSuper := !slices.Contains(missing, "SUPER ON *.*")
 	return slices.Contains(optionalPrivileges, privilege) || hasSuper && slices.Contains(partOfSuper, privilege)
@@ -26,7 +27,7 @@ type lackingGrants struct {
 	missing []string
 }
 
-// adviseGrants gives each finding about missing privileges its SQL. That depends on the versions of all servers.
+// adviseGrants adds the GRANT statements to each finding about missing privileges. That depends on the versions of all servers.
 func adviseGrants(all []Examination) {
 	everywhere := func(privilege string) bool {
 		if _, until := topology.PrivilegeSeries(privilege); until != (topology.Series{}) {
@@ -46,7 +47,8 @@ func adviseGrants(all []Examination) {
 	}
 }
 
-// remedy keeps a privilege that some server does not know out of the binary log: that server's applier would stop at it.
+// remedy returns the SQL that grants the missing privileges. It keeps a privilege that some server does not know out of the binary log,
+// because that server's applier would stop at it.
 func (l lackingGrants) remedy(everywhere func(privilege string) bool, readOnly bool) string {
 	var logged, local []string
 	for _, m := range l.missing {

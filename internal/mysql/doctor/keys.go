@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// serverKeys is what a client's login may depend on at one server.
+// serverKeys holds the TLS certificates, TLS requirement and RSA key that a client's login may depend on at one server.
 type serverKeys struct {
 	known bool
 	// certificates are those that the server shows, its own first. There are none without TLS.
@@ -29,7 +29,8 @@ func readKeys(ctx context.Context, cn *sql.Conn, certificates []*x509.Certificat
 	return k
 }
 
-// authority identifies the CA at the top of the chain. Its name would not do: all CAs that one MySQL version makes have the same.
+// authority returns an identifier of the top CA in the certificate chain. Its name is not enough: all CAs that one MySQL version
+// generates share it.
 func (k serverKeys) authority() string {
 	top := k.certificates[len(k.certificates)-1]
 	if !bytes.Equal(top.RawIssuer, top.RawSubject) {
@@ -38,7 +39,7 @@ func (k serverKeys) authority() string {
 	return cmp.Or(string(top.SubjectKeyId), string(top.RawSubjectPublicKeyInfo))
 }
 
-// differences says how logins that work at the master would fail at this server.
+// differences lists the reasons why logins that work at the master would fail at this server.
 func (k serverKeys) differences(master serverKeys) (all []string) {
 	switch {
 	case len(master.certificates) == 0:

@@ -36,7 +36,7 @@ func policyAdvice(chain topology.Chain, probe mysql.Account) (out []Finding) {
 	return out
 }
 
-// heartbeatRemedy tells how to create the table of the write probes.
+// heartbeatRemedy returns the instructions for creating the heartbeat table, which write probes use.
 func heartbeatRemedy(chain topology.Chain, probe mysql.Account) string {
 	statements := mysql.HeartbeatTable(mysql.Credentials{Probe: probe})
 	return fmt.Sprintf("as root on the master %s: %s", chain.Master(), strings.Join(statements, "; "))

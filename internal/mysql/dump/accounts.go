@@ -52,12 +52,11 @@ func readAccounts(ctx context.Context, s *session) ([]snapshot.Account, error) {
 	return out, nil
 }
 
-// account is an account's name as statements have it.
+// account returns 'user'@'host' for use in a statement.
 func account(user, host string) string { return sqltext.String(user) + "@" + sqltext.String(host) }
 
 var defaultRole = regexp.MustCompile("^(CREATE USER `(?:[^`]|``)*`@`(?:[^`]|``)*` .*?) DEFAULT ROLE " +
 	"(?:`(?:[^`]|``)*`@`(?:[^`]|``)*`,?)+( REQUIRE )")
 
-// withoutDefaultRole takes out of CREATE USER what asks for roles, which may be made
-// only later.
+// withoutDefaultRole removes the DEFAULT ROLE clause from a CREATE USER, because a restore may create the roles only later.
 func withoutDefaultRole(create string) string { return defaultRole.ReplaceAllString(create, "$1$2") }

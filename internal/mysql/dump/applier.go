@@ -20,7 +20,7 @@ const (
 	// longTransaction is the age from which a transaction is waited for before the applier is told to stop. STOP REPLICA may
 	// roll it back, and the applier would then begin it anew for each try.
 	longTransaction = time.Second
-	// pauseFor is how long the server keeps an applier stopped for a client that does not go on.
+	// pauseFor is how long the server keeps an applier stopped if this client hangs.
 	pauseFor = 10 * time.Second
 	// startWithin bounds the wait for START REPLICA.
 	startWithin = time.Minute
@@ -58,7 +58,7 @@ type pause struct {
 	since    time.Time
 }
 
-// pausedChannel is the request for one channel.
+// pausedChannel is the running STOP REPLICA … START REPLICA request of one replication channel.
 type pausedChannel struct {
 	name    string
 	session *session
@@ -91,6 +91,7 @@ func (p *pause) begin(ctx context.Context, s *session) error {
 	return nil
 }
 
+// stop sends the pause request for one channel, and waits until its applier has stopped.
 func (p *pause) stop(ctx context.Context, channel, lock string) error {
 	s, err := connect(ctx, p.cfg, gomysql.CLIENT_MULTI_STATEMENTS, gomysql.CLIENT_MULTI_RESULTS)
 	if err != nil {
@@ -128,7 +129,7 @@ func (c *pausedChannel) run(request string) {
 	c.err = errors.Join(c.err, err)
 }
 
-// end lets the appliers go on, and says for how long they stood still. It goes on after its caller was called off.
+// end resumes the appliers and returns how long they were stopped. It completes even if ctx is cancelled.
 func (p *pause) end(ctx context.Context) (time.Duration, error) {
 	if p.gate != nil {
 		p.gate.close()

@@ -13,8 +13,7 @@ import (
 // missing tablespace, crashed table, corrupt index.
 var brokenTable = []uint16{1814, 1812, 1194, 1195, 1034, 1712}
 
-// leaveOutBroken returns the tables that can be read, and a warning for each other: one
-// of them must not keep the rest from being copied.
+// leaveOutBroken returns the readable tables, and a warning for each of the others. One broken table must not stop the backup.
 func leaveOutBroken(ctx context.Context, s *session, tables []snapshot.Table) (whole []snapshot.Table, warnings []string, err error) {
 	if try(ctx, s, tables) == nil {
 		return tables, nil, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// listings are the expressions that are selected after a table's columns: the types in each of its JSON documents.
+// listings returns the expressions that list the value types in each JSON column of t. They are selected after its columns.
 func listings(t snapshot.Table) (all []string) {
 	for _, c := range t.Columns {
 		if c.Typed {
@@ -19,7 +19,7 @@ func listings(t snapshot.Table) (all []string) {
 	return all
 }
 
-// withTypes returns a function that makes a canonical row of a row with its listings, and gives that to yield.
+// withTypes wraps yield so that it gets canonical rows: the type lists selected after the columns are merged into their JSON values.
 func withTypes(t snapshot.Table, yield func(row []byte) error) func(row []byte) error {
 	count := len(listings(t))
 	if count == 0 {

@@ -10,15 +10,14 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// privileges is the least with which everything of a server can be read at one point:
-// rows and accounts; definitions; stopping and starting the applier; locking
-// definitions, and at a server that takes writes these; and the binary log.
+// privileges are the fewest that a consistent snapshot needs: to read rows, accounts, definitions and the binary log, to stop and start the
+// applier, and to block DDL and writes.
 const privileges = "SELECT, SHOW VIEW, TRIGGER, EVENT, PROCESS, RELOAD, LOCK TABLES, REPLICATION CLIENT, REPLICATION SLAVE"
 
 const dynamicPrivileges = "SHOW_ROUTINE, BACKUP_ADMIN, REPLICATION_SLAVE_ADMIN, XA_RECOVER_ADMIN"
 
-// Grants are the statements that make the account that New logs in with. They hold the
-// password. The account reads the hashes of all passwords: guard it like root's.
+// Grants returns the statements that create the backup account. They contain its password. The account can read all password hashes: guard
+// it like root.
 func Grants(a mysql.Account) []string {
 	who := account(a.User, "%")
 	return []string{
@@ -29,7 +28,8 @@ func Grants(a mysql.Account) []string {
 	}
 }
 
-// grantTemporary lets the account read snapshot.Members. Accounts of earlier releases lack it, and only the snapshots that need it say so.
+// grantTemporary returns the GRANT that reading snapshot.Members needs. Accounts of earlier releases lack it, and only snapshots that need
+// it warn.
 func grantTemporary(a mysql.Account) string {
 	return "GRANT CREATE TEMPORARY TABLES ON *.* TO " + account(a.User, "%")
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// heldTables records which tables a point must still keep as they are, who reads them, and where the rows of the others are.
+// heldTables tracks which tables a snapshot must still keep locked, which scans read them, and which tables are in the spool.
 type heldTables struct {
 	mu     sync.Mutex
 	held   map[snapshot.TableID]snapshot.Table
@@ -41,7 +41,7 @@ func (h *heldTables) isHeld(id snapshot.TableID) bool {
 	return held
 }
 
-// spooled returns all rows of a table that was put aside.
+// spooled returns the batches of a table that was read into the spool.
 func (h *heldTables) spooled(id snapshot.TableID) (batches []batch, is bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -57,14 +57,14 @@ func (h *heldTables) putAside(id snapshot.TableID, batches []batch) {
 	delete(h.held, id)
 }
 
-// release notes that nothing more is read of a table from the server.
+// release records that a table needs no more reads from the server.
 func (h *heldTables) release(id snapshot.TableID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.held, id)
 }
 
-// done notes that the snapshot has a table, and says whether it was the last.
+// done records that the snapshot has stored a table, and reports whether it was the last.
 func (h *heldTables) done(id snapshot.TableID) (last bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -74,7 +74,7 @@ func (h *heldTables) done(id snapshot.TableID) (last bool) {
 	return last
 }
 
-// begin notes a scan, unless its table is no longer held.
+// begin registers a scan. It returns false if the table is no longer held.
 func (h *heldTables) begin(c *scan) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -85,7 +85,7 @@ func (h *heldTables) begin(c *scan) bool {
 	return held
 }
 
-// end notes that a scan has ended.
+// end unregisters a scan.
 func (h *heldTables) end(c *scan) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -8,15 +8,14 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// ErrLocked says that another process is copying the server.
+// ErrLocked says that another process is backing up the server.
 var ErrLocked = errors.New("another process is copying this server")
 
-// lockName is one for all products: it is the server that is not to be copied twice at once.
+// lockName is the GET_LOCK name that allows one backup of a server at a time. It is the same for all products.
 const lockName = "failoverd.dump"
 
-// Lock keeps every other failoverd from copying the server until release, or until the
-// session that holds the lock is lost. It does not wait: the error is ErrLocked, and
-// names the session that has it.
+// Lock keeps other failoverd processes from backing up the server until release, or until the lock's session is lost. It does not
+// wait: it returns ErrLocked, with the session that has the lock.
 func (s *Server) Lock(ctx context.Context) (release func(), err error) {
 	session, err := connect(ctx, s.cfg)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// versioned are the engines that show a table as it was when the view was opened.
+// versioned are the storage engines that support consistent reads.
 var versioned = []string{"InnoDB", "ndbcluster"}
 
 // elsewhere are the engines that store no rows, or show those of another table or another server.
@@ -72,8 +72,8 @@ func (l *tableLocks) keepOnly(ctx context.Context, keep func(snapshot.Table) boo
 	return nil
 }
 
-// openTables locks the definitions of tables, and returns those that can be read, each with its CREATE TABLE. It does all that
-// for some tables before it goes on to the next: a server with more tables than table_definition_cache loads each only once.
+// openTables takes metadata locks on tables, and returns the readable ones with their CREATE TABLE. It works in batches, so that a server
+// with more tables than table_definition_cache loads each only once.
 func (p *point) openTables(ctx context.Context, tables []snapshot.Table) (readable []snapshot.Table, err error) {
 	p.definitionLocks.note(tables)
 	s := p.definitionLocks.holder
@@ -98,7 +98,7 @@ func (p *point) openTables(ctx context.Context, tables []snapshot.Table) (readab
 	return readable, nil
 }
 
-// lockUnversioned locks the rows of the tables that need it. It is called while no definition can change.
+// lockUnversioned read-locks the tables whose engines have no consistent reads. DDL must be blocked when it is called.
 func (p *point) lockUnversioned(ctx context.Context, tables []snapshot.Table) error {
 	bounded, cancel := context.WithTimeoutCause(ctx, lockFor, fmt.Errorf("lock tables that are not InnoDB: %w", errBlocked))
 	defer cancel()
@@ -134,7 +134,7 @@ func lockRows(ctx context.Context, s *session, tables []snapshot.Table) error {
 	return nil
 }
 
-// perLock is how many tables one statement holds; a join has at most 61.
+// perLock is how many tables one statement locks. A join can have at most 61.
 const perLock = 50
 
 // lockDefinitions keeps DDL out of tables until the session returns to its savepoint.
@@ -156,8 +156,8 @@ func lockDefinitions(ctx context.Context, s *session, tables []snapshot.Table) e
 	return nil
 }
 
-// hold opens tables without reading them: metadata locks last until the end of the
-// transaction, or the return to a savepoint (MySQL manual, "Metadata Locking").
+// hold takes metadata locks by opening tables without reading them. The locks last until the transaction ends or rolls back
+// to a savepoint (MySQL manual, "Metadata Locking").
 func hold(ctx context.Context, s *session, tables ...snapshot.Table) error {
 	names := make([]string, len(tables))
 	for i, t := range tables {
@@ -166,5 +166,5 @@ func hold(ctx context.Context, s *session, tables ...snapshot.Table) error {
 	return s.exec(ctx, "SELECT 1 FROM "+strings.Join(names, ", ")+" WHERE FALSE")
 }
 
-// name is a table's name as a statement has it.
+// name returns `database`.`table` for use in a statement.
 func name(id snapshot.TableID) string { return sqltext.Identifier(id.Database, id.Name) }

@@ -12,22 +12,23 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// hiddenMembers is a column whose definition may not show its members exactly, see snapshot.Members.
+// hiddenMembers is an ENUM or SET column whose members SHOW CREATE TABLE may print inexactly. See snapshot.Members.
 type hiddenMembers struct {
 	table  *snapshot.Table
 	column snapshot.Column
 }
 
-// mayShowOtherMembers is false for the character sets in which every byte is a character that a definition can show.
+// mayShowOtherMembers reports whether c is an ENUM or SET whose members may print inexactly. In latin1 and binary every byte prints
+// exactly.
 func mayShowOtherMembers(c snapshot.Column) bool {
 	return (c.Kind == "enum" || c.Kind == "set") && c.Charset != "latin1" && c.Charset != "binary"
 }
 
-// errLogged says that a temporary table would be a transaction of this server's own.
+// errLogged says that a temporary table would be written to the binary log, as an errant transaction.
 var errLogged = errors.New("binlog_format is not ROW")
 
-// readMembers reads the true members of these columns, and keeps those that their definitions do not show. Where the server
-// does not allow that, the snapshot gets a warning.
+// readMembers reads the exact members of ENUM and SET columns, and stores those that SHOW CREATE TABLE misprints. If the server does
+// not allow that, the snapshot gets a warning.
 func (p *point) readMembers(ctx context.Context, columns []hiddenMembers) error {
 	var unread []string
 	var remedy string
@@ -61,7 +62,8 @@ func (p *point) readMembers(ctx context.Context, columns []hiddenMembers) error 
 	return nil
 }
 
-// membersOf stores the number of each member in a temporary copy of the column, and reads the values. No statement shows them.
+// membersOf returns the exact members of an ENUM or SET column in hexadecimal. No statement shows them, so it inserts each member's number
+// into a temporary copy of the column and reads the values.
 func membersOf(ctx context.Context, s *session, id snapshot.TableID, c snapshot.Column, count int) (members []string, err error) {
 	if unlogged, err := s.row(ctx, unloggedSQL); err != nil {
 		return nil, err
@@ -91,7 +93,7 @@ func membersOf(ctx context.Context, s *session, id snapshot.TableID, c snapshot.
 	return members, err
 }
 
-// warnOfResults names the functions whose result is an ENUM or a SET with a question mark. Its members cannot be read at all.
+// warnOfResults warns of functions that return an ENUM or SET with "?" in a member. Their exact members cannot be read at all.
 func warnOfResults(objects []snapshot.Object) (warnings []string) {
 	for _, o := range objects {
 		if o.Kind != "function" || !strings.Contains(o.Create, "?") {

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// readParts reads a server's objects other than databases and accounts.
+// readParts reads the server-wide objects: plugins, components, loadable functions, federated servers and spatial reference systems.
 func readParts(ctx context.Context, s *session) ([]snapshot.Part, error) {
 	var out []snapshot.Part
 	for _, read := range []struct {
@@ -50,7 +50,7 @@ func readParts(ctx context.Context, s *session) ([]snapshot.Part, error) {
 	return out, nil
 }
 
-// serverPart is a row of mysql.servers, which FEDERATED tables refer to.
+// serverPart turns a row of mysql.servers, which FEDERATED tables refer to, into CREATE SERVER.
 func serverPart(row []string) snapshot.Part {
 	var options []string
 	for i, name := range []string{"HOST", "DATABASE", "USER", "PASSWORD", "SOCKET", "OWNER"} {

@@ -18,9 +18,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// point is a server at one set of transactions. Each of its reading sessions has a view of the data as of then. One session
-// holds the definition of every table that is still to be read, so that no row is read by other columns than those of the
-// schema. Nobody waits for these locks for long: see yielder.
+// point implements snapshot.Point: a consistent view of a server at one GTID set, shared by several reading sessions. One session holds a
+// metadata lock on every unread table, so that rows always match the saved schema. No client waits long for these locks: see yielder.
 type point struct {
 	server *Server
 	cfg    mysql.Config
@@ -50,16 +49,16 @@ type point struct {
 }
 
 const (
-	// attempts bounds how often a point is tried that did not hold still, or for which a
-	// lock could not be had.
+	// attempts limits the tries to open a point when transactions commit meanwhile or a lock times out.
 	attempts = 5
-	// quietAttempts are those of them in which a server that takes writes is not locked.
+	// quietAttempts is how many of the first tries do not lock a writable server.
 	quietAttempts = 2
-	// between is the rest before the next try, in which the applier catches up. After a
-	// lock that could not be had it is longer each time: others waited for it too.
+	// between is the wait before the next try, in which the applier catches up. After a lock timeout it grows each time, because other
+	// sessions waited too.
 	between = 200 * time.Millisecond
 )
 
+// openPoint opens a consistent view of the server, and retries after concurrent commits and lock timeouts.
 func openPoint(ctx context.Context, server *Server, workers int) (*point, error) {
 	for try := 1; ; try++ {
 		p, err := tryPoint(ctx, server, workers, try)
@@ -79,11 +78,10 @@ func openPoint(ctx context.Context, server *Server, workers int) (*point, error)
 	}
 }
 
-// errMoved says that a point did not hold still, or not for the reason that is known.
+// errMoved says that transactions committed, or were prepared, while the read views were being opened.
 var errMoved = fmt.Errorf("transactions came in between: %w", ErrNotNow)
 
-// tryPoint tries once. On the last try what is prepared and not committed is left out
-// with a warning.
+// tryPoint makes one attempt to open a point. The last attempt accepts prepared XA transactions, and leaves them out with a warning.
 func tryPoint(ctx context.Context, server *Server, workers, try int) (_ *point, err error) {
 	cfg := server.cfg
 	p := &point{server: server, cfg: cfg, workers: make([]*session, workers), allDone: make(chan struct{}), released: make(chan struct{}),
@@ -151,9 +149,8 @@ func tryPoint(ctx context.Context, server *Server, workers, try int) (_ *point, 
 	return p, nil
 }
 
-// freeze opens the views of all sessions at one set of transactions. It leaves
-// definitions locked, and the applier as it was. Others may write to a server that is
-// not closed: it is locked for a moment, or, quietly, a moment without commits is found.
+// freeze opens the read views of all sessions at one GTID set. It leaves DDL blocked and the applier as it was. A writable server is locked
+// briefly; with quietly, it waits for a moment without commits instead.
 func (p *point) freeze(ctx context.Context, quietly bool) (prepared []string, err error) {
 	appliers := &pause{cfg: p.cfg}
 	defer func() {
@@ -187,9 +184,8 @@ func (p *point) freeze(ctx context.Context, quietly bool) (prepared []string, er
 	return prepared, p.readStaleness(ctx, paused)
 }
 
-// openViews opens the views, and fails with errMoved if they may differ. idle asks for a
-// server at which nothing is being committed: a transaction that is can be seen before
-// it counts as executed.
+// openViews starts a consistent snapshot in each reading session, and fails with errMoved if they may differ. idle also requires
+// that no commit is in progress, because a transaction becomes visible before it is in gtid_executed.
 func (p *point) openViews(ctx context.Context, idle bool) (prepared []string, err error) {
 	before, err := p.control.row(ctx, executedSQL)
 	if err != nil {
@@ -229,7 +225,7 @@ func (p *point) openViews(ctx context.Context, idle bool) (prepared []string, er
 	return prepared, err
 }
 
-// quietFor is how long a moment without commits is looked for, while definitions are locked.
+// quietFor limits the search for a moment without commits. DDL is blocked meanwhile.
 const quietFor = 300 * time.Millisecond
 
 // findQuiet opens the views of a server that takes writes, and repeats this until no transaction commits meanwhile. It
@@ -246,12 +242,12 @@ func (p *point) findQuiet(ctx context.Context) (prepared []string, err error) {
 	}
 }
 
-// viewers are the sessions that have a view.
+// viewers returns the sessions that have a read view.
 func (p *point) viewers() []*session {
 	return append([]*session{p.seeker, p.definitionLocks.holder, p.definitionLocks.spare}, p.workers...)
 }
 
-// sessions are all that are connected.
+// sessions returns all connected sessions.
 func (p *point) sessions() []*session {
 	return slices.DeleteFunc(append(p.viewers(), p.control, p.rowLocks.holder, p.rowLocks.spare), func(s *session) bool { return s == nil })
 }

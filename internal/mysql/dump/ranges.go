@@ -10,10 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Ranges implements snapshot.Point. A table is cut in the middle of its keys' values,
-// then each half again, and so on. Each part is from one key that is there to another,
-// so that gaps between keys fall away and the parts soon have about as many rows as
-// one another, however the keys lie. It costs two seeks of the index a cut.
+// Ranges implements snapshot.Point. It halves a table's key range repeatedly, at two index seeks for each split. Each part begins and ends
+// at an existing key, so gaps drop out and the parts soon have similar row counts, however the keys are distributed.
 func (p *point) Ranges(ctx context.Context, t snapshot.Table, n int) ([]snapshot.Range, error) {
 	if slices.Contains(elsewhere, t.Engine) {
 		return nil, nil
@@ -40,6 +38,7 @@ func (p *point) Ranges(ctx context.Context, t snapshot.Table, n int) ([]snapshot
 	return ranges, p.explain(err)
 }
 
+// cut splits a table into at most n key ranges.
 func (p *point) cut(ctx context.Context, t snapshot.Table, n int) ([]snapshot.Range, error) {
 	whole := []snapshot.Range{{}}
 	seek := func(where, order string) (snapshot.RowKey, error) {
@@ -81,7 +80,7 @@ func (p *point) cut(ctx context.Context, t snapshot.Table, n int) ([]snapshot.Ra
 	return rangesOf(spans), nil
 }
 
-// selectKey is the first key of a condition in the given order.
+// selectKey returns the SELECT for the first key that meets where, in the given order.
 func selectKey(t snapshot.Table, where, order string) string {
 	if where != "" {
 		where = " WHERE " + where
@@ -90,7 +89,7 @@ func selectKey(t snapshot.Table, where, order string) string {
 		where + " ORDER BY " + keyColumns(t, order) + " LIMIT 1"
 }
 
-// span is from one key that is there to another, both included.
+// span is a range between two existing keys, both included.
 type span struct{ first, last snapshot.RowKey }
 
 // bisect cuts a span into at most n that leave out no key. seek returns the last key
@@ -121,9 +120,8 @@ func bisect(whole span, n int, seek func(prefix snapshot.RowKey, at string) (bel
 	return spans, nil
 }
 
-// middle is where to cut a span: the columns that its keys have in common, and a value
-// of the next one, which its last key reaches and its first does not; empty for a
-// single key.
+// middle returns where to split a span: the leading values that its keys share, and a value of the next column above the first key and
+// not above the last. at is empty for a single key.
 func middle(s span) (prefix snapshot.RowKey, at string) {
 	for i := range s.first {
 		if s.first[i] == s.last[i] {
@@ -141,7 +139,7 @@ func middle(s span) (prefix snapshot.RowKey, at string) {
 	return nil, ""
 }
 
-// rangesOf are ranges that leave no gap, from spans that leave out no key.
+// rangesOf widens spans to ranges without gaps between them.
 func rangesOf(spans []span) []snapshot.Range {
 	ranges := make([]snapshot.Range, len(spans))
 	for i := range spans[1:] {

@@ -63,9 +63,9 @@ func rangeCondition(t snapshot.Table, r snapshot.Range) string {
 	return strings.Join(parts, " AND ")
 }
 
-// compareKey compares the key with a value column by column: MySQL seeks by such a
-// condition, but not by one of whole rows ("Range Optimization of Row Constructor
-// Expressions" holds for IN alone). strict compares all but the last column.
+// compareKey returns an SQL condition that compares the key with value column by column. MySQL can seek by that, but not by a row
+// comparison ("Range Optimization of Row Constructor Expressions" applies only to IN). last is the operator for the last column,
+// strict for the others.
 func compareKey(t snapshot.Table, strict, last string, value snapshot.RowKey) string {
 	var alternatives []string
 	same := ""

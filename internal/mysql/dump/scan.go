@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// scan is a worker's SELECT. It runs at the pace of the store and of the rate limit until it is hurried. Then the rest of its
-// rows go to the spool, so that it ends and releases its table.
+// scan is a worker's running SELECT. It is paced by the store and the rate limit until hurry is called. Its remaining rows then go to the
+// spool, so that it ends and releases its table.
 type scan struct {
 	table   snapshot.TableID
 	whole   bool // it reads all of the table
@@ -32,7 +32,8 @@ func (p *point) Read(ctx context.Context, worker int, t snapshot.Table, r snapsh
 	return nil
 }
 
-// read takes the table's lock before it asks whether the point still holds the table: if it does, no DDL has come between.
+// read passes a range's rows to yield, from the server or the spool. It locks the table before it checks that the point still holds it,
+// which proves that no DDL came between.
 func (p *point) read(ctx context.Context, s *session, t snapshot.Table, r snapshot.Range, yield func(row []byte) error) error {
 	for {
 		if !p.tables.isHeld(t.ID()) {

@@ -15,9 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// readSchema reads everything but the rows. What no table's definition holds comes
-// first, while definitions are locked; a server that takes writes is released then, for its
-// clients wait. At a replica the lock stays: a DROP DATABASE would deadlock with the rest.
+// readSchema reads everything except rows. It first reads what is in no table's definition, while DDL is blocked. A writable server is then
+// unlocked, because its clients wait. A replica stays locked: a DROP DATABASE would deadlock with the rest.
 func (p *point) readSchema(ctx context.Context) error {
 	s := p.control
 	tables, err := listTables(ctx, s)
@@ -105,7 +104,7 @@ func readDatabases(ctx context.Context, s *session) ([]snapshot.Database, error)
 	return out, nil
 }
 
-// readSizes says about how large each table is, bytes.
+// readSizes returns the estimated size of each table in bytes.
 func readSizes(ctx context.Context, s *session) (map[snapshot.TableID]int64, error) {
 	rows, err := s.rows(ctx, sizesSQL)
 	if err != nil {
@@ -122,7 +121,7 @@ func readSizes(ctx context.Context, s *session) (map[snapshot.TableID]int64, err
 	return sizes, nil
 }
 
-// listTables returns all tables by name, with nothing of them but their engine.
+// listTables returns all tables, with only their name and engine set.
 func listTables(ctx context.Context, s *session) ([]snapshot.Table, error) {
 	rows, err := s.rows(ctx, tablesSQL)
 	if err != nil {
@@ -138,7 +137,7 @@ func listTables(ctx context.Context, s *session) ([]snapshot.Table, error) {
 	return out, nil
 }
 
-// describeTables fills in the rest of what is known of each table.
+// describeTables fills in the details that listTables leaves out.
 func (p *point) describeTables(ctx context.Context, tables []snapshot.Table) error {
 	s := p.definitionLocks.holder
 	place := map[snapshot.TableID]int{}
@@ -217,8 +216,8 @@ var (
 	autoIncrement = regexp.MustCompile(`(?m)^\)(?: /\*!50100 TABLESPACE .*? \*/)? ENGINE=\S+ AUTO_INCREMENT=(\d+)`)
 )
 
-// chooseKey returns the primary key, or else the first unique key that is fit: it is
-// the one by which InnoDB keeps the rows ("Clustered and Secondary Indexes").
+// chooseKey returns the primary key, or else the first usable unique key, which is InnoDB's clustered index ("Clustered and Secondary
+// Indexes").
 func chooseKey(create string, keys map[string][]int) (string, []int) {
 	if places := keys["PRIMARY"]; places != nil {
 		return "PRIMARY", places
@@ -244,7 +243,7 @@ func autoIncrementOf(create string) uint64 {
 	return next
 }
 
-// wires are the types in the binary protocol by DATA_TYPE.
+// wires maps DATA_TYPE to the column type in the binary protocol.
 var wires = map[string]snapshot.Wire{
 	"tinyint": snapshot.WireTiny, "smallint": snapshot.WireShort, "mediumint": snapshot.WireInt24, "int": snapshot.WireLong,
 	"bigint": snapshot.WireLongLong,
@@ -282,8 +281,8 @@ func columnOf(name, dataType, columnType, charset string) (snapshot.Column, erro
 // maxNames bounds how many names a warning has.
 const maxNames = 10
 
-// warnOfOwn names objects that people made in the server's own databases. These databases are created again where a
-// snapshot is restored, so they are not copied.
+// warnOfOwn warns of objects that users created in the databases mysql and sys, and returns the tables among them. These
+// databases are not backed up, because the target of a restore has its own.
 func warnOfOwn(ctx context.Context, s *session) (warnings []string, tables []snapshot.TableID, err error) {
 	rows, err := s.rows(ctx, ownSQL)
 	if err != nil {

@@ -10,8 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Server is a MySQL server that can be copied. It implements snapshot.Source and
-// keeps no connection of its own.
+// Server is a MySQL server to take snapshots of. It implements snapshot.Source, and keeps no connection open.
 type Server struct {
 	cfg mysql.Config
 	// applierWaits and stopWithin are the constants of these names, but in tests.
@@ -24,14 +23,12 @@ type Server struct {
 
 var _ snapshot.Source = (*Server)(nil)
 
-// New returns the server at cfg.Addr, which is logged in to with cfg.Account; that
-// one needs what Grants gives.
+// New returns the Server at cfg.Addr. cfg.Account needs the privileges of Grants.
 func New(cfg mysql.Config) *Server {
 	return &Server{cfg: cfg, applierWaits: applierWaits, stopWithin: stopWithin, yielded: map[snapshot.TableID]int{}}
 }
 
-// ErrNotNow says that the server cannot be copied at this moment, for a reason that
-// passes: a long transaction is being applied, or something holds a lock.
+// ErrNotNow says that the server cannot be backed up at the moment: it is applying a long transaction, or a session holds a lock.
 var ErrNotNow = errors.New("the server cannot be backed up now")
 
 // Open implements snapshot.Source.
@@ -43,6 +40,7 @@ func (s *Server) Open(ctx context.Context, workers int) (snapshot.Point, error) 
 	return p, nil
 }
 
+// yields returns how many snapshots were aborted to release this table since the last complete one.
 func (s *Server) yields(id snapshot.TableID) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -27,7 +27,7 @@ type session struct {
 
 const connectTimeout = 10 * time.Second
 
-// connect logs in and settles everything on which an answer could depend.
+// connect logs in, and sets every session variable that could affect a result.
 func connect(ctx context.Context, cfg mysql.Config, capabilities ...uint32) (*session, error) {
 	if _, _, err := net.SplitHostPort(cfg.Addr); err != nil {
 		return nil, fmt.Errorf("server address %q is not host:port", cfg.Addr)
@@ -92,7 +92,7 @@ func connectAll(ctx context.Context, cfg mysql.Config, sessions ...**session) er
 // close ends the session, and with it its transaction and its locks.
 func (s *session) close() { s.link.Close() }
 
-// exec runs a statement without an answer.
+// exec runs a statement and discards its result.
 func (s *session) exec(ctx context.Context, statement string) error {
 	_, err := s.rows(ctx, statement)
 	return err
@@ -128,7 +128,7 @@ func (s *session) rows(ctx context.Context, statement string) ([][]string, error
 	return out, err
 }
 
-// row is rows of a statement that gives exactly one.
+// row runs a statement that must return exactly one row.
 func (s *session) row(ctx context.Context, statement string) ([]string, error) {
 	rows, err := s.rows(ctx, statement)
 	if err == nil && len(rows) != 1 {
@@ -145,6 +145,7 @@ func (s *session) stream(ctx context.Context, statement string, check func([]col
 	return s.during(ctx, func() error { return s.wire.query(statement, check, yield) })
 }
 
+// during runs f, and closes the connection if ctx ends meanwhile.
 func (s *session) during(ctx context.Context, f func() error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -158,8 +159,7 @@ func (s *session) during(ctx context.Context, f func() error) error {
 	return plain(err)
 }
 
-// over says whether a context has ended, or does right now: what is given its deadline
-// can notice that before the context does.
+// over reports whether ctx has ended or reached its deadline. A call with that deadline can time out before ctx.Err is set.
 func over(ctx context.Context) bool {
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
 		<-ctx.Done()
@@ -167,7 +167,7 @@ func over(ctx context.Context) bool {
 	return ctx.Err() != nil
 }
 
-// plain leaves out the stack that the library adds.
+// plain returns MySQL's error without the stack trace that the client library adds.
 func plain(err error) error {
 	if refusal, ok := errors.AsType[*gomysql.MyError](err); ok {
 		return refusal
@@ -175,7 +175,7 @@ func plain(err error) error {
 	return err
 }
 
-// number is the server's own error number, 0 for what it did not say.
+// number returns the MySQL error number of err, or 0 if the error is not the server's.
 func number(err error) uint16 {
 	if refusal, ok := errors.AsType[*gomysql.MyError](err); ok {
 		return refusal.Code

@@ -21,13 +21,13 @@ type spool struct {
 	size, most int64
 }
 
-// batch is some rows, laid out as in a chunk: in memory if plain is set, and else in the spool.
+// batch is a group of rows in chunk format. It is in memory if plain is set, and otherwise in the spool.
 type batch struct {
 	plain        []byte
 	offset, size int64
 }
 
-// spoolDirectory is on a disk. /tmp is often in memory.
+// spoolDirectory returns TMPDIR, or else /var/tmp, because /tmp is often in memory.
 func spoolDirectory() string { return cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") }
 
 // add writes rows to the file.

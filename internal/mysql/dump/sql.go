@@ -202,8 +202,8 @@ UNION ALL SELECT PLUGIN_NAME, 'ON' FROM information_schema.PLUGINS
 WHERE PLUGIN_NAME = %s AND PLUGIN_STATUS = 'ACTIVE' AND PLUGIN_LIBRARY IS NULL`
 )
 
-// serversTables are those that the database mysql has in 8.0 to 9.7. To ask for each one's
-// definition instead would take longer than a small snapshot.
+// serversTables lists the tables of the database mysql in 8.0 to 9.7. Reading each one's definition instead would take longer than a small
+// snapshot.
 const serversTables = `'columns_priv', 'component', 'db', 'default_roles', 'engine_cost', 'func', 'general_log', 'global_grants', 'gtid_executed',
  'help_category', 'help_keyword', 'help_relation', 'help_topic', 'innodb_index_stats', 'innodb_table_stats', 'ndb_binlog_index', 'password_history', 'plugin', 'procs_priv', 'proxies_priv',
  'replication_asynchronous_connection_failover', 'replication_asynchronous_connection_failover_managed', 'replication_group_configuration_version', 'replication_group_member_actions',

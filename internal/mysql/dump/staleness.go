@@ -23,7 +23,7 @@ type replication struct {
 	heartbeat          time.Time
 }
 
-// staleness says why a replica's data is older than the point, and how old; nil if it is current.
+// staleness returns why and since when the replica's data is behind its source, or nil if it is current.
 func (r replication) staleness() *snapshot.Staleness {
 	s := &snapshot.Staleness{Current: r.committed}
 	switch {
@@ -44,8 +44,8 @@ func (r replication) staleness() *snapshot.Staleness {
 	return s
 }
 
-// readStaleness notes whether the point is of a replica that is behind. It is called while the appliers stand still, and
-// paused says that this is the snapshot's doing.
+// readStaleness records whether the server is a replica that is behind. The appliers must be stopped; paused says that the snapshot stopped
+// them.
 func (p *point) readStaleness(ctx context.Context, paused bool) error {
 	rows, err := p.control.rows(ctx, replicationSQL)
 	if err != nil {

@@ -12,9 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// wire speaks MySQL's binary protocol on a connection that is logged in and at rest
-// (MySQL source documentation, "Command Phase"). A library would make values of each
-// row; here a row is a slice of what the server sent, and nothing is allocated for it.
+// wire reads results in MySQL's binary protocol from an idle, logged-in connection (MySQL source documentation, "Command Phase").
+// Unlike a client library it allocates nothing for a row, which is a slice of the receive buffer.
 type wire struct {
 	conn io.ReadWriter
 	// buffer[at:end] was received and not yet read.
@@ -70,6 +69,7 @@ func (w *wire) query(statement string, check func([]column) error, yield func(ro
 	return w.send(binary.LittleEndian.AppendUint32([]byte{comCloseStmt}, id))
 }
 
+// prepare sends COM_STMT_PREPARE and returns the statement's ID.
 func (w *wire) prepare(statement string) (id uint32, err error) {
 	if err := w.send(append([]byte{comPrepare}, statement...)); err != nil {
 		return 0, err
@@ -90,6 +90,7 @@ func (w *wire) prepare(statement string) (id uint32, err error) {
 	return id, err
 }
 
+// execute sends COM_STMT_EXECUTE, and passes the columns to check and each row to yield.
 func (w *wire) execute(id uint32, check func([]column) error, yield func(row []byte) error) error {
 	command := binary.LittleEndian.AppendUint32([]byte{comExecute}, id)
 	command = append(command, 0, 1, 0, 0, 0) // no cursor, one iteration
@@ -127,7 +128,7 @@ func (w *wire) execute(id uint32, check func([]column) error, yield func(row []b
 	}
 }
 
-// columns reads so many descriptions and the packet that ends them.
+// columns reads count column definitions and the EOF packet after them.
 func (w *wire) columns(count int) ([]column, error) {
 	columns := make([]column, count)
 	for i := range columns {
@@ -181,7 +182,7 @@ func (w *wire) send(payload []byte) error {
 	return err
 }
 
-// answer is the next packet, or the error that it holds.
+// answer returns the next complete payload. An ERR packet becomes an error.
 func (w *wire) answer() ([]byte, error) {
 	packet, err := w.packet()
 	if err != nil || len(packet) == wholePacket {
@@ -193,7 +194,7 @@ func (w *wire) answer() ([]byte, error) {
 	return packet, err
 }
 
-// packet is the next packet, good until the next one is asked for.
+// packet returns the next packet, which is valid until the next call.
 func (w *wire) packet() ([]byte, error) {
 	if err := w.fill(4); err != nil {
 		return nil, err
@@ -225,7 +226,7 @@ func (w *wire) join(packet []byte, err error) ([]byte, error) {
 	return nil, err
 }
 
-// fill receives until so many bytes are there to be read.
+// fill reads from the connection until size bytes are buffered.
 func (w *wire) fill(size int) error {
 	if w.end-w.at >= size {
 		return nil

@@ -13,16 +13,14 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// errBlocked says that a lock could not be had within lockFor.
+// errBlocked says that a lock was not granted within lockFor.
 var errBlocked = fmt.Errorf("a session holds a lock: %w", ErrNotNow)
 
-// lockFor is for how long a server that takes writes may stand still, the wait for the lock
-// included.
+// lockFor is the longest that writes on a writable server are blocked, including the wait for the lock.
 const lockFor = time.Second
 
-// lockWrites stops the writes of a server, opens the views, and lets the writes continue. The lock closes all tables:
-// every later use of a table waits for the statements that have it open, even after the lock was given up. So it is not
-// tried while one of them has run for long.
+// lockWrites opens the read views under FLUSH TABLES WITH READ LOCK. That makes every later use of a table wait for the statements
+// that have it open, even after the lock is given up. So it is not tried while a long statement runs.
 func (p *point) lockWrites(ctx context.Context, unversioned []snapshot.Table) (prepared []string, err error) {
 	if who, err := blockers(ctx, p.seeker); err != nil {
 		return nil, err
@@ -53,8 +51,8 @@ func (p *point) lockWrites(ctx context.Context, unversioned []snapshot.Table) (p
 	return prepared, nil
 }
 
-// endSession has the server end a session that waits for a lock. It would not notice that
-// the connection is gone, and others wait behind it. It goes on after its caller was called off.
+// endSession kills a session that waits for a lock: the server would not notice a closed connection, and others queue behind it. It
+// completes even if ctx is cancelled.
 func endSession(ctx context.Context, cfg mysql.Config, s *session) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
@@ -70,7 +68,7 @@ func endSession(ctx context.Context, cfg mysql.Config, s *session) error {
 	return err
 }
 
-// blockers are the sessions that keep locks for long, in words.
+// blockers describes each session that holds a lock for long.
 func blockers(ctx context.Context, s *session) (who []string, err error) {
 	rows, err := s.rows(ctx, blockersSQL)
 	if err != nil {
@@ -110,7 +108,7 @@ func describePrepared(row []string) string {
 	return fmt.Sprintf("the prepared XA transaction %q (XA COMMIT or XA ROLLBACK X'%s',X'%s',%s ends it)", text, global, branch, row[0])
 }
 
-// lockFailed explains why a lock timed out.
+// lockFailed adds op to err, and wraps errBlocked if the error is a lock timeout.
 func lockFailed(op string, err error) error {
 	switch number(err) {
 	case errLockWait, errInstanceLocked:

@@ -15,11 +15,11 @@ import (
 const (
 	// lookForWaiting is how often the server is asked whether a session waits for the snapshot.
 	lookForWaiting = 100 * time.Millisecond
-	// applierWaits and clientWaits bound how long the applier of a replica, and a client of a server that takes writes, wait
-	// while rows are put aside.
+	// applierWaits and clientWaits limit how long a replica's applier, and a client of a writable server, wait while rows are
+	// spooled.
 	applierWaits = 5 * time.Second
 	clientWaits  = 700 * time.Millisecond
-	// mostYields is how many snapshots in a row give way over one table. The next one reads it, however long that takes.
+	// mostYields is how many snapshots in a row are aborted to release one table. The next one reads it, however long that takes.
 	mostYields = 2
 )
 
@@ -31,8 +31,8 @@ type waiter struct {
 	exclusive bool
 }
 
-// yielder keeps sessions from waiting for a point. It reads the tables that they wait for into the spool, at full speed, and
-// releases them. If that takes too long, it gives the point up.
+// yielder releases a snapshot's table locks when other sessions wait for them. It first reads those tables into the spool at full speed. If
+// that takes too long, it aborts the snapshot.
 type yielder struct {
 	*point
 	limit time.Duration
@@ -46,7 +46,7 @@ type yielder struct {
 	executed string
 }
 
-// yieldToWaiters runs until the snapshot is done with all tables, the point is given up or the context ends.
+// yieldToWaiters runs the yielder until the snapshot has read all tables, the snapshot is aborted, or ctx ends.
 func (p *point) yieldToWaiters(ctx context.Context) {
 	defer close(p.released)
 	y := &yielder{point: p, limit: p.server.applierWaits, byName: map[string][]snapshot.TableID{}}
@@ -95,7 +95,8 @@ func (y *yielder) run(ctx context.Context) error {
 	}
 }
 
-// look returns who waits for the point. It asks for the locks only if somebody waits at all, for there may be thousands.
+// look returns the sessions that wait for the snapshot. It reads metadata_locks only if some session waits, because there may be
+// thousands of locks.
 func (y *yielder) look(ctx context.Context) (waiters []waiter, err error) {
 	stalled, err := y.control.rows(ctx, stalledSQL)
 	if err != nil {
@@ -137,7 +138,7 @@ func (y *yielder) look(ctx context.Context) (waiters []waiter, err error) {
 	return waiters, err
 }
 
-// yield releases what the waiters wait for.
+// yield releases the tables that these sessions wait for.
 func (y *yielder) yield(ctx context.Context, waiters []waiter) error {
 	executed, err := y.control.row(ctx, executedSQL)
 	if err != nil {
@@ -168,7 +169,7 @@ func (y *yielder) yield(ctx context.Context, waiters []waiter) error {
 	return err
 }
 
-// free reads what the snapshot still needs of the waiter's table, or decides to give way.
+// free reads what the snapshot still needs of the waiter's table. It returns snapshot.ErrGaveWay if that takes too long.
 func (y *yielder) free(ctx context.Context, w waiter) error {
 	t, held := y.tables.table(w.table)
 	// The clients of a server that takes writes queue up behind DDL, so it never waits for long there.
@@ -257,7 +258,7 @@ func (y *yielder) putAside(ctx context.Context, t snapshot.Table) error {
 	return nil
 }
 
-// noteStall adds to what About says of the sessions that waited. The warning may be empty.
+// noteStall records in About how long other sessions were blocked, and the warning unless it is empty.
 func (p *point) noteStall(took time.Duration, warning string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -285,7 +286,7 @@ func (p *point) Done(ctx context.Context, t snapshot.Table) error {
 	return nil
 }
 
-// explain returns why the point was given up, if it was, and else err.
+// explain returns why the snapshot was aborted, if it was, and otherwise err.
 func (p *point) explain(err error) error {
 	if gone := p.gaveWay.Load(); err != nil && gone != nil {
 		return *gone

@@ -15,19 +15,17 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Engines is a server that can also tell what its tables are kept in.
+// Engines is a Source that can also look up a table's storage engine.
 type Engines interface {
 	Source
 	// Engine is the storage engine of a table as it is now, empty when there is no such table.
 	Engine(ctx context.Context, schema, table string) (string, error)
 }
 
-// Change reads the transactions of the set from the server's binary log and names the
-// first that may have changed rows or definitions; empty when none has. A closed
-// server writes such harmless ones by itself: FLUSH and ANALYZE are logged in spite of
-// super_read_only, and so is the emptying of a MEMORY table when it is first used after
-// a restart (MySQL manual, "Replication and MEMORY Tables"). What is not known to be
-// harmless is named, and so is what the log does not hold any more.
+// Change reads the transactions of set from the server's binary log, and describes the first that may have changed data or
+// schema. It returns "" if all are harmless. A read-only server logs harmless ones by itself: FLUSH, ANALYZE, and the emptying of a
+// MEMORY table after a restart (MySQL manual, "Replication and MEMORY Tables"). A transaction that is not known to be harmless, or is
+// no longer in the log, counts as a change.
 func Change(ctx context.Context, source Engines, set topology.GTIDSet) (what string, err error) {
 	facts, err := source.Look(ctx)
 	if err != nil {
@@ -46,7 +44,7 @@ func Change(ctx context.Context, source Engines, set topology.GTIDSet) (what str
 	return j.what, nil
 }
 
-// judge reads events until the first that is not harmless.
+// judge scans binary log events for the first one that may have changed data or schema.
 type judge struct {
 	ctx    context.Context // of the one Change that this is part of
 	source Engines
@@ -60,6 +58,7 @@ type judge struct {
 	what string
 }
 
+// event processes one raw event, and reports whether more are needed.
 func (j *judge) event(raw []byte) (more bool, err error) {
 	step, err := j.stream.Next(raw)
 	switch {
@@ -75,8 +74,8 @@ func (j *judge) event(raw []byte) (more bool, err error) {
 	return err == nil && j.what == "" && (j.open || !j.found.Contains(j.wanted)), err
 }
 
-// weigh takes an event of a wanted transaction: one statement that is harmless by
-// itself, or nothing between BEGIN and COMMIT.
+// weigh sets j.what unless the event is harmless. A harmless transaction is one harmless statement, or nothing between BEGIN and
+// COMMIT.
 func (j *judge) weigh(raw []byte, last bool) error {
 	e, err := j.parser.Parse(raw)
 	if err != nil {
@@ -121,10 +120,10 @@ var harmlessSQL = sync.OnceValue(func() []*regexp.Regexp {
 	}
 })
 
-// emptyingSQL is what a server writes when a MEMORY table is empty after a restart: a
-// DELETE before 8.0.22.
+// emptyingSQL matches the statement that a server logs for a MEMORY table after a restart. It is a DELETE before 8.0.22.
 var emptyingSQL = regexp.MustCompile(`^(?:TRUNCATE TABLE|DELETE FROM) ` + ident + ` \. ` + ident + `$`)
 
+// harmless reports whether a statement is known to change neither data nor schema.
 func (j *judge) harmless(q event.Query) (bool, error) {
 	tokens, certain := q.Tokens()
 	if !certain {
@@ -143,7 +142,7 @@ func (j *judge) harmless(q event.Query) (bool, error) {
 	return engine == "MEMORY", err
 }
 
-// wordsOf writes tokens with one blank between them. A name that can be no keyword is an underscore, and a string is a quote.
+// wordsOf joins tokens with single spaces. A quoted or non-ASCII name becomes an underscore, and a string becomes a quote.
 func wordsOf(tokens []sqltext.Token) string {
 	words := make([]string, len(tokens))
 	for i, t := range tokens {

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// reader picks the wanted transactions out of a binary log.
+// reader copies the wanted transactions out of a binary log, as raw events and as SQL.
 type reader struct {
 	stream event.Transactions
 	parser *replication.BinlogParser
@@ -32,7 +32,7 @@ func newReader(wanted topology.GTIDSet, binlog *parts, sql *renderer) *reader {
 	return &reader{parser: parser, wanted: wanted, binlog: binlog, sql: sql}
 }
 
-// event takes one raw event and says whether more is needed.
+// event processes one raw event, and reports whether more are needed.
 func (r *reader) event(raw []byte) (more bool, err error) {
 	step, err := r.stream.Next(raw)
 	if err != nil {
@@ -63,6 +63,7 @@ func (r *reader) event(raw []byte) (more bool, err error) {
 	return err == nil && (r.open || !r.found.Contains(r.wanted)), err
 }
 
+// begin starts a wanted transaction in both outputs. It first writes the file header and format description if needed.
 func (r *reader) begin(step event.Step, header *replication.EventHeader) (err error) {
 	r.found = r.found.Union(step.GTID)
 	if r.written == nil {

@@ -15,11 +15,11 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// rowsMode is the SQL mode in which the statements mean exactly what they say:
-// backslashes escape, nothing is refused for strictness, zero is zero.
+// rowsMode is the sql_mode of the generated statements: backslashes escape, strict mode is off, and 0 stays 0 in an AUTO_INCREMENT
+// column.
 const rowsMode = "'NO_AUTO_VALUE_ON_ZERO'"
 
-// preamble says what the SQL is and makes the session fit for it.
+// preamble returns the start of the SQL file: an explanatory comment and the session settings for a replay.
 func preamble(m Manifest) []byte {
 	var b strings.Builder
 	b.WriteString("-- Transactions that server " + oneLine(m.Server) + " (" + m.UUID + ") of " + oneLine(m.Product) +
@@ -31,7 +31,7 @@ func preamble(m Manifest) []byte {
 	return []byte(b.String())
 }
 
-// renderer writes SQL.
+// renderer writes binary log events as SQL that a person can read and replay.
 type renderer struct {
 	ctx    context.Context // of the one Save that this is part of
 	source Source
@@ -55,7 +55,7 @@ func (r *renderer) begin(gtid topology.GTIDSet, at time.Time, serverID uint32) e
 // create or drop (LOG_EVENT_SUPPRESS_USE_F).
 const suppressUse = 0x8
 
-// query writes a statement as it was: DDL, mostly.
+// query writes the statement of a query event, usually DDL, with its database and sql_mode. It omits statements with password hashes.
 func (r *renderer) query(header *replication.EventHeader, e *replication.QueryEvent) error {
 	q := event.QueryOf(e)
 	if q.Delimits() {
@@ -131,8 +131,8 @@ func (r *renderer) rows(e *replication.RowsEvent) error {
 	return nil
 }
 
-// columns are those of the rows in the event, nil when they are not known. The event names them with
-// binlog_row_metadata=FULL. Otherwise the present table does, if it still has the same number.
+// columns returns the columns of a row event's table, or nil if they are unknown. The event names them with binlog_row_metadata=FULL.
+// Otherwise the present table does, if it still has the same number.
 func (r *renderer) columns(t *replication.TableMapEvent) ([]Column, error) {
 	key := sqltext.Identifier(string(t.Schema), string(t.Table))
 	now, known := r.tables[key]

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// rowWriter makes statements of the rows of one table.
+// rowWriter formats the row changes of one table as INSERT, UPDATE and DELETE statements.
 type rowWriter struct {
 	table      *replication.TableMapEvent
 	name       string
@@ -52,8 +52,7 @@ func (w *rowWriter) delete(row []any, skipped []int) string {
 	return "DELETE FROM " + w.name + " WHERE " + w.where(row, skipped) + " LIMIT 1;"
 }
 
-// where finds the row by its primary key, or without one by all columns that can
-// be compared exactly.
+// where returns a condition that matches the row by its primary key, or else by all columns that compare exactly.
 func (w *rowWriter) where(row []any, skipped []int) string {
 	byKey := slices.ContainsFunc(w.columns, func(c Column) bool { return c.Key })
 	var terms []string
@@ -86,6 +85,7 @@ func (w *rowWriter) label(i int) string {
 	return "@" + strconv.Itoa(i+1)
 }
 
+// isComparable reports whether column i can be matched exactly against a literal.
 func (w *rowWriter) isComparable(i int) bool {
 	switch w.table.ColumnType[i] {
 	case mysql.MYSQL_TYPE_FLOAT, mysql.MYSQL_TYPE_JSON, mysql.MYSQL_TYPE_GEOMETRY, mysql.MYSQL_TYPE_VECTOR:
@@ -94,7 +94,7 @@ func (w *rowWriter) isComparable(i int) bool {
 	return true
 }
 
-// literal writes a value so that it is stored as it was.
+// literal returns an SQL literal that stores exactly v in column i.
 func (w *rowWriter) literal(i int, v any) string {
 	switch v := v.(type) {
 	case nil:
@@ -130,8 +130,8 @@ func (w *rowWriter) literal(i int, v any) string {
 	return fmt.Sprintf("/* %T */ NULL", v)
 }
 
-// text writes characters that are the same in UTF-8 as a string, and everything
-// else as bytes, which a column of any character set takes as they are.
+// text returns v as a quoted string if it reads the same in UTF-8. Otherwise it returns a hex literal, which any character set
+// takes unchanged.
 func (w *rowWriter) text(i int, v string) string {
 	collation, isText := w.collations[i]
 	if isText && isReadable(v) && (isUTF8(collation) || isLatin1(collation) && isASCII(v)) {
@@ -140,7 +140,7 @@ func (w *rowWriter) text(i int, v string) string {
 	return "x'" + hex.EncodeToString([]byte(v)) + "'"
 }
 
-// The ids of MySQL's collations, information_schema.COLLATIONS.
+// isUTF8 reports whether a collation ID of information_schema.COLLATIONS belongs to UTF-8 or ASCII.
 func isUTF8(id uint64) bool { return id == 11 || id == 65 || event.IsUTF8(uint16(id)) } // the first two are ascii
 
 func isLatin1(id uint64) bool {
@@ -151,7 +151,7 @@ func isASCII(v string) bool {
 	return strings.IndexFunc(v, func(r rune) bool { return r >= utf8.RuneSelf }) < 0
 }
 
-// isReadable is whether a person, an editor and a terminal get along with it.
+// isReadable reports whether v is valid UTF-8 without control characters other than newline and tab.
 func isReadable(v string) bool {
 	return utf8.ValidString(v) && strings.IndexFunc(v, func(r rune) bool { return r < ' ' && r != '\n' && r != '\t' || r == 0x7f }) < 0
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Source is the server that has them. Errors are those of the server.
+// Source is the server that holds the errant transactions. Its methods return the server's errors.
 type Source interface {
 	// Look gathers the server's facts.
 	Look(ctx context.Context) (topology.Facts, error)
@@ -41,7 +41,7 @@ type Column struct {
 	Generated bool
 }
 
-// Request says what to save. Product and Server are segments of object keys.
+// Request names the errant transactions to save, and their server. Product and Server are segments of object keys.
 type Request struct {
 	Product string
 	Server  string
@@ -56,7 +56,8 @@ type Request struct {
 	Recipients []string
 }
 
-// Manifest is the last object that is written: with it, everything is there. It holds no rows and is never encrypted.
+// Manifest describes a set of saved errant transactions. It is written last, so it proves that the save is complete. It holds no rows and
+// is never encrypted.
 type Manifest struct {
 	Product string `json:"product"`
 	Server  string `json:"server"`
@@ -80,7 +81,7 @@ type Manifest struct {
 	SavedAt time.Time `json:"savedAt"`
 }
 
-// Part is one object. Its size and its hash are those of the stored bytes.
+// Part is one stored object of a saved file. Its size and hash are those of the stored bytes.
 type Part struct {
 	Key    string `json:"key"`
 	Bytes  int    `json:"bytes"`
@@ -89,11 +90,9 @@ type Part struct {
 
 const manifestName = "manifest.json"
 
-// Save writes the transactions of the set to the store and returns the prefix of
-// the objects' keys, errant/PRODUCT/SERVER/HASH, with the name of the store if it has one. What the binary log does not hold
-// is named in the manifest and in a topology.Unsaved; it keeps nothing else from
-// being saved, since it is nowhere else to be had. What is saved already is not
-// saved again. The memory that it takes is that of a part and of the largest event.
+// Save writes the errant transactions r.Set to the store, unless they are saved already. It returns their location: the key prefix
+// errant/PRODUCT/SERVER/HASH, and the store's name if it has one. Transactions that the binary log lacks are listed in the manifest and in
+// a topology.Unsaved error; the rest is still saved, because it exists nowhere else. It needs memory for one part and the largest event.
 func Save(ctx context.Context, source Source, store object.Store, r Request) (where string, err error) {
 	sum := sha256.Sum256([]byte(r.Set.String()))
 	prefix := fmt.Sprintf("errant/%s/%s/%s", r.Product, r.Server, hex.EncodeToString(sum[:6]))
@@ -126,6 +125,7 @@ func Save(ctx context.Context, source Source, store object.Store, r Request) (wh
 	return m.where(r.at(prefix))
 }
 
+// at returns the key prefix together with the store's name, for messages.
 func (r Request) at(prefix string) string {
 	if r.Store == "" {
 		return prefix
@@ -145,7 +145,7 @@ func manifestAt(ctx context.Context, store object.Store, prefix string) (Manifes
 	return m, nil
 }
 
-// cutOff are all transactions that a server ever cut off its binary log.
+// cutOff returns all transactions that rewind has cut off a server's binary log, according to the manifests under the prefix server.
 func cutOff(ctx context.Context, store object.Store, server string) (topology.GTIDSet, error) {
 	var found topology.GTIDSet
 	entries, err := store.List(ctx, server)
@@ -168,6 +168,7 @@ func cutOff(ctx context.Context, store object.Store, server string) (topology.GT
 	return found, nil
 }
 
+// where returns where the transactions are saved, and a *topology.Unsaved if some are missing.
 func (m Manifest) where(prefix string) (string, error) {
 	if len(m.Recipients) > 0 {
 		prefix += " (encrypted like the backups: \"age -d -i IDENTITY FILE\" reads a file)"
@@ -179,7 +180,7 @@ func (m Manifest) where(prefix string) (string, error) {
 	return where, &topology.Unsaved{Set: m.Missing, Where: where}
 }
 
-// collect reads the binary log once and writes both forms as it goes.
+// collect reads the binary log once, and stores the requested transactions both as a binary log and as SQL.
 func collect(ctx context.Context, source Source, store object.Store, prefix string, r Request) (_ Manifest, err error) {
 	recipients, err := parseRecipients(r.Recipients)
 	if err != nil {
@@ -223,10 +224,10 @@ func collect(ctx context.Context, source Source, store object.Store, prefix stri
 	return m, err
 }
 
-// maxPart bounds an object, bytes.
+// maxPart is the largest size of a part, before encryption.
 const maxPart = 16 << 20
 
-// parts is a file in a store, cut into objects. Their names contain the hash of their content, so that the parts of two
+// parts writes one file to a store as a series of objects. Their names contain the hash of their content, so that the parts of two
 // concurrent savers do not mix.
 type parts struct {
 	ctx            context.Context // of the one Save that this is part of
@@ -237,7 +238,7 @@ type parts struct {
 	done           []Part
 }
 
-// write appends; what fits into a part is never cut.
+// write appends text. It splits text only if that is larger than one part.
 func (p *parts) write(text []byte) error {
 	for p.buffer.Len() > 0 && p.buffer.Len()+len(text) > maxPart {
 		if err := p.flush(); err != nil {
@@ -279,7 +280,8 @@ func (p *parts) finish() ([]Part, error) {
 	return p.done, err
 }
 
-// abandon removes the encrypted parts of a failed save, for each try gives them new names. Plain ones may be another saver's too.
+// abandon deletes the encrypted parts of a failed save, because each attempt gives them new names. It keeps unencrypted parts, which a
+// concurrent save may share.
 func (p *parts) abandon() {
 	if len(p.recipients) == 0 {
 		return

@@ -8,7 +8,8 @@ import (
 	"filippo.io/age"
 )
 
-// seal returns a part as it is stored, and the extension of its name. It is not compressed, so that "age -d" alone reads it.
+// seal encrypts a part with age if there are recipients, and returns the extension for its name. It is not compressed, so that "age
+// -d" alone reads it.
 func seal(plain []byte, recipients []age.Recipient) (stored []byte, extension string, err error) {
 	if len(recipients) == 0 {
 		return bytes.Clone(plain), "", nil

@@ -17,7 +17,7 @@ const (
 	FlagsAt    = 17
 )
 
-// Type is the type of an event. It is UNKNOWN_EVENT for what is shorter than a header.
+// Type returns the type of a raw event, or UNKNOWN_EVENT if raw is shorter than a header.
 func Type(raw []byte) replication.EventType {
 	if len(raw) < replication.EventHeaderSize {
 		return replication.UNKNOWN_EVENT
@@ -25,7 +25,7 @@ func Type(raw []byte) replication.EventType {
 	return replication.EventType(raw[typeAt])
 }
 
-// Size is the bytes of the event that has this header, with the header and the checksum.
+// Size returns the event's size in bytes, including header and checksum.
 func Size(header []byte) int64 { return int64(binary.LittleEndian.Uint32(header[sizeAt:])) }
 
 // HasChecksum reports whether an event ends with its CRC-32, as it does unless binlog_checksum is NONE.
@@ -40,8 +40,8 @@ func SetChecksum(raw []byte) {
 	binary.LittleEndian.PutUint32(raw[end:], crc32.ChecksumIEEE(raw[:end]))
 }
 
-// ArtificialRotate is what a source sends before each log file: its name. The header has no time and no position
-// (MySQL source documentation, "Rotate_event").
+// ArtificialRotate builds the rotate event that a source sends before each log file to announce its name. The header has no time and
+// no position (MySQL source documentation, "Rotate_event").
 func ArtificialRotate(serverID uint32, file string, checksum bool) []byte {
 	raw := binary.LittleEndian.AppendUint64(make([]byte, replication.EventHeaderSize), uint64(len(replication.BinLogFileHeader)))
 	if raw = append(raw, file...); checksum {

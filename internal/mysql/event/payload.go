@@ -25,15 +25,15 @@ const (
 	uncompressed = 255
 )
 
-// Payloads opens compressed transactions. Its zero value is ready, and keeps its buffers from call to call.
+// Payloads decompresses and recompresses transaction payload events. Its zero value is ready, and keeps its buffers from call to call.
 type Payloads struct {
 	unpacker *zstd.Decoder
 	packer   *zstd.Encoder
 	event    bytes.Buffer
 }
 
-// Each gives the events in the body of a payload event to take, one by one: the library would hold all of them at once.
-// They have no checksums, and are good during the call only.
+// Each calls take for each event in the body of a payload event. It streams them, whereas go-mysql would hold all at once. The events have
+// no checksums, and are valid only during the call.
 func (p *Payloads) Each(body []byte, take func(raw []byte) error) error {
 	events, err := p.open(body)
 	if err != nil {
@@ -57,7 +57,7 @@ func (p *Payloads) Each(body []byte, take func(raw []byte) error) error {
 	}
 }
 
-// open returns the events that follow the fields. Each field is a type, a length and a value.
+// open returns a reader of the events in a payload body. Each header field before them is a type, a length and a value.
 func (p *Payloads) open(body []byte) (_ io.Reader, err error) {
 	compression := uint64(byZstd)
 	for len(body) > 0 && body[0] != fieldsEnd {
@@ -82,8 +82,8 @@ func (p *Payloads) open(body []byte) (_ io.Reader, err error) {
 	return p.unpacker, p.unpacker.Reset(events)
 }
 
-// Edit returns an event after edit has overwritten those events that match: the event itself, or those in its payload. The
-// event is not written to: the result is a copy, unless nothing matches.
+// Edit applies edit to the event if it matches, or to each matching event in its compressed payload. It never modifies raw: the result is a
+// copy, unless nothing matches.
 func (p *Payloads) Edit(raw []byte, matches func(raw []byte) bool, edit func(raw []byte)) (edited []byte, err error) {
 	isPayload := Type(raw) == replication.TRANSACTION_PAYLOAD_EVENT
 	if !isPayload && !matches(raw) {

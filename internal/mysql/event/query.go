@@ -17,12 +17,12 @@ type Query struct {
 	Mode     sqltext.Mode
 }
 
-// QueryOf is the statement of a parsed event.
+// QueryOf returns the statement of a parsed query event.
 func QueryOf(e *replication.QueryEvent) Query {
 	return Query{Text: string(e.Query), Database: string(e.Schema), Mode: StatusVars(e.StatusVars).Mode()}
 }
 
-// Delimits reports whether it is one of the statements that the server writes around a transaction.
+// Delimits reports whether the statement is the BEGIN, COMMIT or ROLLBACK that the server logs around a transaction.
 func (q Query) Delimits() bool {
 	return q.Text == "BEGIN" || q.Text == "COMMIT" || q.Text == "ROLLBACK"
 }
@@ -42,13 +42,13 @@ const (
 	loadFixed        = queryFixed + 13
 )
 
-// CutQuery returns the statement of a raw event. ok is false for an event that has none, or is cut off.
+// CutQuery returns the statement of a raw query event. ok is false for another kind of event, or a truncated one.
 func CutQuery(raw []byte) (q Query, ok bool) {
 	e, ok := cut(raw)
 	return QueryOf(&e), ok
 }
 
-// cut returns the parts of a query event as slices of it.
+// cut returns the status variables, database and text of a raw query event, as slices of raw.
 func cut(raw []byte) (e replication.QueryEvent, ok bool) {
 	statusAt := queryFixed
 	if t := Type(raw); t == replication.EXECUTE_LOAD_QUERY_EVENT {
@@ -80,7 +80,7 @@ func EditQuery(raw []byte, edit func(text []byte, vars StatusVars)) []byte {
 	return edited
 }
 
-// QueryLike returns a query event with the time and the origin of another one, and without a database or variables.
+// QueryLike builds a query event for statement, with the timestamp and server ID of raw, and without a database or status variables.
 func QueryLike(raw []byte, statement string) []byte {
 	like := slices.Concat(raw[:replication.EventHeaderSize], make([]byte, queryFixed-replication.EventHeaderSize+1), []byte(statement))
 	binary.LittleEndian.PutUint16(like[FlagsAt:], replication.LOG_EVENT_SUPPRESS_USE_F)

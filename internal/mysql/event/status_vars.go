@@ -9,8 +9,8 @@ import (
 // StatusVars are the status variables of a query event: the state of the session that sent the statement.
 type StatusVars []byte
 
-// statusLengths are the lengths of the variables by their codes (MySQL source documentation, "Query_event"). A length of -1
-// is told by the bytes that follow.
+// statusLengths maps the code of each status variable to its length (MySQL source documentation, "Query_event"). -1 means a variable
+// length.
 var statusLengths = map[byte]int{
 	0:      4,  // flags
 	1:      8,  // sql_mode
@@ -40,7 +40,7 @@ const (
 	defaultTableEncryption = 20
 )
 
-// HasXid reports whether InnoDB rolls its part of the statement back when the binary log does not have it.
+// HasXid reports whether the statement is atomic DDL with an XID. InnoDB rolls its part back if the binary log lacks the statement.
 func (v StatusVars) HasXid() bool {
 	xid := v.value(ddlXid)
 	return xid != nil && binary.LittleEndian.Uint64(xid) != 0
@@ -54,7 +54,7 @@ func (v StatusVars) SQLMode() (bits uint64, known bool) {
 	return 0, false
 }
 
-// Mode is how the server read the statement.
+// Mode returns the quoting rules and character set with which the server parsed the statement.
 func (v StatusVars) Mode() sqltext.Mode {
 	const ansiQuotes, noBackslashEscapes = 1 << 2, 1 << 20 // MySQL source, system_variables.h
 	bits, known := v.SQLMode()
@@ -69,12 +69,12 @@ func (v StatusVars) Mode() sqltext.Mode {
 // ClearDefaultEncryption sets default_table_encryption to OFF, in place.
 func (v StatusVars) ClearDefaultEncryption() { clear(v.value(defaultTableEncryption)) }
 
-// IsUTF8 knows the collations of utf8mb3 and utf8mb4 by their IDs in information_schema.COLLATIONS.
+// IsUTF8 reports whether a collation ID of information_schema.COLLATIONS belongs to utf8mb3 or utf8mb4.
 func IsUTF8(id uint16) bool {
 	return id == 33 || id == 45 || id == 46 || id == 76 || id == 83 || 192 <= id && id <= 247 || 255 <= id && id <= 323
 }
 
-// value is the value of one variable; nil when it is not there, or comes after one that is not known.
+// value returns the value of the variable with this code. It returns nil if that is absent, or follows an unknown variable.
 func (v StatusVars) value(wanted byte) []byte {
 	for vars := v; len(vars) > 1; {
 		code, rest := vars[0], vars[1:]
@@ -93,7 +93,7 @@ func (v StatusVars) value(wanted byte) []byte {
 	return nil
 }
 
-// lengthOf reads the length of a variable that begins with it.
+// lengthOf returns the length of a variable-length status variable whose value begins rest.
 func lengthOf(code byte, rest []byte) int {
 	first := 1 + int(rest[0])
 	switch code {

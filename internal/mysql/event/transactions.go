@@ -19,7 +19,7 @@ type Transactions struct {
 	group  bool // it has BEGIN, so it ends with a commit
 }
 
-// Step is what one event means for its transaction.
+// Step says whether an event begins or ends a transaction, or belongs to none.
 type Step struct {
 	// Begins and Ends are both true for no event: the first carries the GTID alone.
 	Begins, Ends bool
@@ -33,10 +33,10 @@ type Step struct {
 	Artificial, Format bool
 }
 
-// noVersion is what a transaction says whose first server told no version (UNDEFINED_SERVER_VERSION).
+// noVersion is the server version in a GTID event whose original server reported none (UNDEFINED_SERVER_VERSION).
 const noVersion = 999999
 
-// Next takes the next event.
+// Next consumes the next raw event, and returns whether it begins or ends a transaction.
 func (s *Transactions) Next(raw []byte) (Step, error) {
 	if len(raw) < replication.EventHeaderSize {
 		return Step{}, fmt.Errorf("binary log: an event of %d bytes", len(raw))
@@ -75,7 +75,7 @@ func (s *Transactions) Next(raw []byte) (Step, error) {
 	return Step{}, s.within()
 }
 
-// GTIDOf is the transaction that an event begins. first is nil for an event that begins none.
+// GTIDOf returns the GTID of the transaction that e begins. first is nil if e is not a GTID event.
 func GTIDOf(e *replication.BinlogEvent) (gtid topology.GTIDSet, first *replication.GTIDEvent, err error) {
 	if first = gtidEvent(e); first == nil {
 		return gtid, nil, nil
@@ -88,7 +88,7 @@ func GTIDOf(e *replication.BinlogEvent) (gtid topology.GTIDSet, first *replicati
 	return gtid, first, err
 }
 
-// Sequence is the number in its file of the transaction that an event begins, and 0 for an event that begins none.
+// Sequence returns the sequence_number of a GTID event, which counts transactions within a file. It returns 0 for other events.
 func Sequence(e *replication.BinlogEvent) int64 {
 	if first := gtidEvent(e); first != nil {
 		return first.SequenceNumber

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Cast returns how SQL makes the value of a token with its type: an expression with one %s, and the text that stands
-// for that. The text has no quotes, backslashes or control characters.
+// Cast returns an SQL expression with one %s, and the text to put there, which recreate a JSON scalar with the type t. The text has no
+// quotes, backslashes or control characters.
 func Cast(token []byte, t Type) (expression string, text []byte) {
 	text = bytes.Trim(token, `"`)
 	switch t {
@@ -46,7 +46,7 @@ func Cast(token []byte, t Type) (expression string, text []byte) {
 // maxOpaque bounds the bytes of an opaque value: JSON_TABLE takes the bytes only of a VARBINARY, and of others their text.
 const maxOpaque = 65000
 
-// throughColumn gives a value a type that only columns have.
+// throughColumn returns SQL that converts value to JSON through a JSON_TABLE column, for types that CAST does not offer.
 func throughColumn(column, value string) string {
 	return "(SELECT CAST(v AS JSON) FROM JSON_TABLE(JSON_ARRAY(" + value + "), '$' COLUMNS (v " + column + " PATH '$[0]')) failoverd_value)"
 }

@@ -17,11 +17,11 @@ func ListingSQL(column string) string {
   WHERE CAST(JSON_TYPE(COALESCE(mv, ev)) AS BINARY) NOT IN ('OBJECT', 'ARRAY', 'STRING', 'INTEGER', 'DOUBLE', 'BOOLEAN', 'NULL')))`, column)
 }
 
-// typeNames are the types by what JSON_TYPE calls them.
+// typeNames maps the results of JSON_TYPE to the types that JSON text hides.
 var typeNames = map[string]Type{"UNSIGNED INTEGER": Unsigned, "DECIMAL": Decimal, "DATE": Date, "TIME": Time, "DATETIME": Datetime,
 	"TIMESTAMP": Timestamp, "BLOB": Opaque, "BIT": Opaque, "OPAQUE": Opaque}
 
-// AppendListed appends the stored form of a document to dst. listing is the value of ListingSQL for it.
+// AppendListed appends a document's text and its type marks to dst. listing is the value of ListingSQL for it.
 func AppendListed(dst, text, listing []byte) ([]byte, error) {
 	var types map[int]Type
 	for entry := range bytes.SplitSeq(listing, []byte(",")) {
@@ -67,7 +67,7 @@ func hasTenDigits(text []byte) bool {
 	return false
 }
 
-// scalar is a number or a string in a document, with its number in a listing.
+// scalar is a number or a string in a JSON document, with its ordinal in the result of ListingSQL.
 type scalar struct {
 	at     int
 	token  []byte
@@ -82,7 +82,8 @@ type container struct {
 	before int // how many those of its kind have that begin before it
 }
 
-// scalars numbers the values as the server does: container by container in the order in which they begin.
+// scalars returns the numbers and strings of a JSON text. It numbers them as the server does: container by container, in the order in
+// which those begin.
 func scalars(text []byte) (all []scalar) {
 	var containers, open []*container
 	isKey := false

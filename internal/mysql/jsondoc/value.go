@@ -13,7 +13,7 @@ import (
 	"strconv"
 )
 
-// Type is a type of a value in a document. The letters are stored.
+// Type is the MySQL type of a value in a JSON document. The letters are part of the stored format.
 type Type byte
 
 // The types that a document's text may hide.
@@ -34,8 +34,8 @@ type Mark struct {
 	Type Type
 }
 
-// Hidden reports whether a value of this type needs a mark. A server reads whole numbers from 2^32 on as unsigned, and
-// smaller ones as signed. Opaque values that no statement can make again get no mark.
+// Hidden reports whether a value's type would be lost in JSON text, and so needs a Mark. A server reads whole numbers from 2^32 on as
+// unsigned, and smaller ones as signed. Opaque values that no statement can make again get no mark.
 func Hidden(token []byte, t Type) bool {
 	switch t {
 	case Signed, Unsigned:
@@ -59,7 +59,7 @@ func AppendMarks(text []byte, marks []Mark) []byte {
 	return text
 }
 
-// Text is the text of a stored document. The server escapes the zero bytes in it.
+// Text returns the JSON text of a stored document, without its type marks. The server escapes the zero bytes in it.
 func Text(stored []byte) []byte {
 	text, _, _ := bytes.Cut(stored, []byte{0})
 	return text
@@ -85,7 +85,7 @@ func Types(stored []byte) (map[int]Type, error) {
 	return types, nil
 }
 
-// EachToken gives use every number, every whole string and every other byte of a document's text, with its offset.
+// EachToken calls use with each number, each whole string and each other byte of a JSON text, and its offset.
 func EachToken(text []byte, use func(at int, token []byte)) {
 	for i := 0; i < len(text); {
 		end := i + 1

@@ -47,8 +47,8 @@ func (s *Server) createAccounts(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// createAccount creates a locked account where the original one cannot be created. Its objects and privileges then
-// exist.
+// createAccount creates an account. If the server refuses its definition, it creates a locked account of that name, so that the account's
+// objects and privileges can still be restored.
 func (s *Server) createAccount(ctx context.Context, cn *sql.Conn, a snapshot.Account, name, how, rest string) error {
 	who := quoteAccount(a.User, a.Host)
 	if err := execf(ctx, cn, dropUserSQL, who); err != nil {
@@ -66,12 +66,12 @@ func (s *Server) createAccount(ctx context.Context, cn *sql.Conn, a snapshot.Acc
 	return s.leave("account "+accountName(a), "CREATE USER "+who+" IDENTIFIED BY '…'", err)
 }
 
-// unlockStatement gives an account that was created locked a password, which a person puts in.
+// unlockStatement returns the ALTER USER that unlocks an account which was restored locked. The operator fills in the password.
 func unlockStatement(a snapshot.Account) string {
 	return "ALTER USER " + quoteAccount(a.User, a.Host) + " IDENTIFIED BY '…' ACCOUNT UNLOCK"
 }
 
-// locked is the rest of the statement for a locked account.
+// locked returns the last part of a CREATE USER statement with ACCOUNT LOCK set.
 func locked(rest string) string {
 	if at := indexUnquoted(rest, " ACCOUNT UNLOCK"); at >= 0 {
 		return rest[:at] + " ACCOUNT LOCK" + rest[at+len(" ACCOUNT UNLOCK"):]
@@ -82,8 +82,7 @@ func locked(rest string) string {
 	return rest
 }
 
-// hushed is an error without what a syntax error quotes of its statement, which may be a
-// password's hash.
+// hushed replaces the text of a syntax error, because it quotes the statement, which may contain a password hash.
 func hushed(err error) error {
 	if conn.ErrorNumber(err) == errSyntax {
 		return &driver.MySQLError{Number: errSyntax, Message: "this version does not know a part of its definition"}
@@ -91,7 +90,7 @@ func hushed(err error) error {
 	return err
 }
 
-// cutPassword cuts what follows CREATE USER into the name, how it logs in, and the rest.
+// cutPassword splits the text after CREATE USER into the account name, the IDENTIFIED WITH clause, and the rest.
 func cutPassword(create string) (name, how, rest string) {
 	from := indexUnquoted(create, " IDENTIFIED WITH ")
 	if from < 0 {
@@ -108,18 +107,17 @@ func cutPassword(create string) (name, how, rest string) {
 	return name, how, rest
 }
 
-// emptyPassword is how an account without a password is shown.
+// emptyPassword matches the IDENTIFIED WITH clause of an account without a password.
 var emptyPassword = regexp.MustCompile(`^ IDENTIFIED WITH '(?:caching_sha2_password|sha256_password|mysql_native_password)'$`)
 
-// waitingGrant is a grant on what is not there yet.
+// waitingGrant is a grant that must wait until its object exists.
 type waitingGrant struct {
 	account   snapshot.Account
 	statement string
 }
 
-// grantFirst gives accounts what they may do, before there are views and routines: a
-// view on another is only made if the other's definer may read what is below. What
-// cannot be given yet is returned.
+// grantFirst grants privileges before views and routines are created: a view on another view needs that view's definer to have read access.
+// It returns the grants that the server does not accept yet.
 func (s *Server) grantFirst(ctx context.Context, cn *sql.Conn) (waiting []waitingGrant, err error) {
 	for _, a := range s.job.Schema.Accounts {
 		if s.isSelf(a) {
@@ -143,8 +141,8 @@ func (s *Server) grantFirst(ctx context.Context, cn *sql.Conn) (waiting []waitin
 	return waiting, nil
 }
 
-// grantLast gives the rest: grants that waited, default roles, and last what this
-// session's own account may do, for what it loses must not be missed before.
+// grantLast runs the deferred grants and sets default roles. It restores the privileges of this session's own account only now, because
+// that account may lose some that the restore needs.
 func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []waitingGrant) error {
 	for _, w := range waiting {
 		if err := s.grant(ctx, cn, w); err != nil {
@@ -180,8 +178,8 @@ func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []waitingG
 	return s.others(ctx, cn)
 }
 
-// grant gives one privilege: as it is, on a table that is gone, or under the name that it
-// has here. Otherwise it is noted.
+// grant grants one privilege. If that fails, it tries a stub for a dropped table, then the privilege's newer names. A grant that still
+// fails gets a note.
 func (s *Server) grant(ctx context.Context, cn *sql.Conn, w waitingGrant) error {
 	err := exec(ctx, cn, w.statement)
 	table, _, isOnTable := tableOfGrant(w.statement)
@@ -221,7 +219,7 @@ func revokeAll(ctx context.Context, cn *sql.Conn, a snapshot.Account) error {
 	return nil
 }
 
-// onTable finds the table of a grant: names as SHOW GRANTS quotes them.
+// onTable matches the table in a line of SHOW GRANTS, and columnNames its column lists.
 var (
 	onTable     = regexp.MustCompile("(?s) ON (`(?:[^`]|``)+`)\\.(`(?:[^`]|``)+`) TO `")
 	columnNames = regexp.MustCompile("(?s)\\(((?:`(?:[^`]|``)+`(?:, )?)+)\\)")
@@ -239,15 +237,15 @@ func tableOfGrant(statement string) (id snapshot.TableID, columns []string, foun
 	return snapshot.TableID{Database: sqltext.Name(statement[m[2]:m[3]]), Name: sqltext.Name(statement[m[4]:m[5]])}, columns, true
 }
 
-// stubTable is the statement that makes a table with these quoted columns, for a view or a grant that outlived it.
+// stubTable returns a CREATE TABLE with these quoted columns. The stub replaces a dropped table that a view or grant still names.
 func stubTable(id snapshot.TableID, columns []string) string {
 	columns = append(columns, "`failoverd`")
 	slices.SortFunc(columns, func(a, b string) int { return strings.Compare(strings.ToLower(a), strings.ToLower(b)) })
 	return fmt.Sprintf(stubTableSQL, quoteID(id), strings.Join(slices.CompactFunc(columns, strings.EqualFold), " INT, ")+" INT")
 }
 
-// grantOnNothing repeats a grant on a table that is gone: its grants outlived it, and
-// count again for a table of the same name. A table is made for as long as it takes.
+// grantOnNothing restores a grant on a table that no longer exists, with a stub table that it drops again. MySQL keeps such
+// grants, and applies them to a new table of the same name.
 func (s *Server) grantOnNothing(ctx context.Context, cn *sql.Conn, statement string, cause error) error {
 	id, columns, found := tableOfGrant(statement)
 	if !found {
@@ -282,18 +280,20 @@ func (s *Server) others(ctx context.Context, cn *sql.Conn) error {
 	})
 }
 
-// passingUser is the account of servers that package scratch makes.
+// passingUser is the temporary account on servers that package scratch creates.
 const passingUser = "failoverd_restore"
 
+// isSelf reports whether a is the account that the restore logs in with.
 func (s *Server) isSelf(a snapshot.Account) bool { return a.User+"@"+a.Host == s.self }
 
+// has reports whether the snapshot has the account user@host.
 func (s *Server) has(name string) bool {
 	return slices.ContainsFunc(s.job.Schema.Accounts, func(a snapshot.Account) bool { return a.User+"@"+a.Host == name })
 }
 
 func accountName(a snapshot.Account) string { return a.User + "@" + a.Host }
 
-// accountText quotes what CURRENT_USER() returns. A host has no @.
+// accountText quotes an account given as user@host, the form of CURRENT_USER(). A host contains no @.
 func accountText(name string) string {
 	at := strings.LastIndexByte(name, '@')
 	return quoteAccount(name[:at], name[at+1:])

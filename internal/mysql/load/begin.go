@@ -15,8 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Begin implements restore.Target. While the server is filled, only accounts that may
-// write under read_only can, and no events run.
+// Begin implements restore.Target. During the load no events run, and only accounts that may write under read_only can write.
 func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, error) {
 	s.job = job
 	if err := s.connect(ctx); err != nil {
@@ -50,8 +49,7 @@ func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 	return done, nil
 }
 
-// check refuses a server that must not be filled. resumed says that it holds an
-// unfinished try of this job.
+// check refuses a server that must not be restored into. resumed reports that it holds an unfinished attempt of this job.
 func (s *Server) check(ctx context.Context, cn *sql.Conn) (resumed bool, err error) {
 	if s.self, err = one[string](ctx, cn, selfSQL); err != nil {
 		return false, err
@@ -71,7 +69,8 @@ func (s *Server) check(ctx context.Context, cn *sql.Conn) (resumed bool, err err
 	return resumed, s.checkWhole(ctx, cn, resumed)
 }
 
-// checkKind refuses a server that cannot hold the job's definitions, and finds out how it reads rows.
+// checkKind refuses a server whose version or lower_case_table_names does not fit the snapshot. It also detects whether the server
+// misreads JSON doubles.
 func (s *Server) checkKind(ctx context.Context, cn *sql.Conn) error {
 	version, err := one[string](ctx, cn, versionSQL)
 	if err != nil {
@@ -94,7 +93,8 @@ func (s *Server) checkKind(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// checkWhole refuses a server that is anything but empty and alone.
+// checkWhole refuses a server that is unfit for a full restore: it must be empty (unless resumed), use GTIDs, and have no source and no
+// replicas.
 func (s *Server) checkWhole(ctx context.Context, cn *sql.Conn, resumed bool) error {
 	if mode, err := variables.Global(ctx, cn, "gtid_mode"); err != nil {
 		return err
@@ -144,7 +144,7 @@ func (s *Server) checkWhole(ctx context.Context, cn *sql.Conn, resumed bool) err
 	return nil
 }
 
-// isResumed looks for an unfinished restore, and refuses another than ours.
+// isResumed reports whether the server holds an unfinished restore of this job. One of another job is an error.
 func (s *Server) isResumed(ctx context.Context, cn *sql.Conn) (bool, error) {
 	id, err := s.rememberedJob(ctx, cn)
 	if err != nil || id == "" {
@@ -157,7 +157,7 @@ func (s *Server) isResumed(ctx context.Context, cn *sql.Conn) (bool, error) {
 	return true, nil
 }
 
-// rememberedJob reads the job of an unfinished restore, empty without one, and whether that is sealed.
+// rememberedJob returns the job ID of an unfinished restore, or "". It also sets s.sealed.
 func (s *Server) rememberedJob(ctx context.Context, cn *sql.Conn) (id string, err error) {
 	there, err := one[int](ctx, cn, stateThereSQL)
 	if err != nil || there == 0 {
@@ -177,8 +177,8 @@ func Unfinished(ctx context.Context, cfg mysql.Config) (id string, err error) {
 	return id, err
 }
 
-// versionFits refuses what is older than the server that the snapshot was taken
-// from: it may not know what is in it. Patch levels of a line are alike.
+// versionFits refuses a target of an older MySQL series than the snapshot's, which may not understand its definitions. Patch levels
+// are ignored.
 func versionFits(target, source string) error {
 	switch have, want := topology.ParseVersion(target), topology.ParseVersion(source); {
 	case topology.IsMariaDB(target):
@@ -193,13 +193,13 @@ func versionFits(target, source string) error {
 	return nil
 }
 
-// letIn opens the server for accounts that may write under read_only, until closeAgain.
+// letIn turns super_read_only off and read_only on, so that only privileged accounts can write until closeAgain.
 func (s *Server) letIn(ctx context.Context, cn *sql.Conn) error {
 	s.closed = true
 	return conn.Exec(ctx, cn, fmt.Sprintf(setGlobalSQL, "super_read_only", "OFF"), fmt.Sprintf(setGlobalSQL, "read_only", "ON"))
 }
 
-// closeAgain closes a server that is ours to close.
+// closeAgain turns super_read_only on again, if letIn has turned it off.
 func (s *Server) closeAgain(ctx context.Context, cn *sql.Conn) error {
 	if !s.closed {
 		return nil
@@ -209,8 +209,8 @@ func (s *Server) closeAgain(ctx context.Context, cn *sql.Conn) error {
 	return err
 }
 
-// resume reads the progress of an earlier try. A table whose engine has no transactions may hold half a piece, so it is
-// restored from its beginning.
+// resume reads the progress of an earlier attempt. A non-transactional table may hold half a piece, so it is restored from the
+// start.
 func (s *Server) resume(ctx context.Context, cn *sql.Conn) (restore.Checkpoint, error) {
 	done := restore.Checkpoint{}
 	var id snapshot.TableID
@@ -244,6 +244,7 @@ func (s *Server) resume(ctx context.Context, cn *sql.Conn) (restore.Checkpoint, 
 
 func transactional(t snapshot.Table) bool { return strings.EqualFold(t.Engine, "InnoDB") }
 
+// one runs a query and returns the single value of its first row.
 func one[T any](ctx context.Context, cn *sql.Conn, query string, args ...any) (T, error) {
 	var value T
 	err := cn.QueryRowContext(ctx, query, args...).Scan(&value)

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// How the server names what a view lacks (messages of errors 1146 and 1054).
+// lacksTable and lacksColumn match the missing name in the messages of errors 1146 and 1054.
 var (
 	lacksTable  = regexp.MustCompile(`^Table '([^.']+)\.([^']+)' doesn't exist$`)
 	lacksColumn = regexp.MustCompile(`^Unknown column '([^.']+)\.([^.']+)\.([^']+)' in `)
@@ -22,9 +22,8 @@ var (
 // maxStubs bounds how many tables and columns a broken view may lack.
 const maxStubs = 1000
 
-// createBroken makes a view that is broken where it comes from, since a table or a
-// column of it is gone: these are made for as long as it takes. Its text is all that
-// a server keeps of it. The error is that of the view if it cannot be helped.
+// createBroken creates a view that was already broken at the source, because a table or column was dropped. It creates stubs for those
+// and drops them again: a server stores only the view's text. If stubs do not help, it returns the view's own error.
 func (s *Server) createBroken(ctx context.Context, cn *sql.Conn, v snapshot.Object) (err error) {
 	var stubs []snapshot.TableID
 	defer func() {

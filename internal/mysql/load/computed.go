@@ -15,8 +15,8 @@ import (
 // the result of DATE(timestamp) depends on the session's time zone.
 func computes(t snapshot.Table) bool { return indexUnquoted(t.Create, ") STORED") >= 0 }
 
-// asComputed has do put rows into a table in the time zone in which the source computed
-// its stored columns: the global one, for that of each client is in no snapshot.
+// asComputed runs do in the source's global time zone if t has stored generated columns, so that they get the same values. A snapshot
+// does not record the time zones of client sessions.
 func (s *Server) asComputed(ctx context.Context, cn *sql.Conn, t snapshot.Table, do func() error) error {
 	if !computes(t) {
 		return do()
@@ -39,8 +39,8 @@ func (s *Server) asComputed(ctx context.Context, cn *sql.Conn, t snapshot.Table,
 	return execf(ctx, cn, setZoneSQL, "+00:00")
 }
 
-// zone is the source's time zone, empty for UTC. Of a machine's own only the
-// abbreviation is known: where this one's is the same it is taken for the same.
+// zone returns the source's time zone, or "" for UTC. For SYSTEM only the abbreviation is known, so an equal abbreviation on this
+// server counts as the same zone.
 func (s *Server) zone(ctx context.Context, cn *sql.Conn) (string, error) {
 	settings := s.job.Schema.Settings
 	zone := settings["time_zone"]
@@ -60,7 +60,7 @@ func (s *Server) zone(ctx context.Context, cn *sql.Conn) (string, error) {
 	}
 }
 
-// zoneNotes tells of stored columns that were not computed as at the source.
+// zoneNotes returns a note if stored generated columns were computed in another time zone than the source's.
 func (s *Server) zoneNotes() []snapshot.Note {
 	if !s.otherZone.Load() {
 		return nil

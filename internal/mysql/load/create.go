@@ -10,13 +10,12 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// manyBytes is from where on keys are made after the rows: below, two more changes of
-// the table cost more than they save.
+// manyBytes is the table size from which secondary indexes are built after the load. For smaller tables, two more ALTER TABLEs cost
+// more than they save.
 const manyBytes = 1 << 20
 
-// Create implements restore.Target. Foreign keys always wait, for the tables that
-// they refer to; other keys wait if a try with the empty table shows that the table
-// comes out as it is to be.
+// Create implements restore.Target. Foreign keys are always added later, when their parents exist. Secondary indexes are deferred if a
+// trial on the empty table shows that the definition comes out the same.
 func (s *Server) Create(ctx context.Context, t snapshot.Table, bytes int64) error {
 	return s.session(ctx, func(cn *sql.Conn) error {
 		if err := s.createDatabase(ctx, cn, t.Database); err != nil {
@@ -42,6 +41,8 @@ func (s *Server) createDatabase(ctx context.Context, cn *sql.Conn, name string) 
 	return fmt.Errorf("database %s is not in the schema: %w", name, snapshot.ErrDamaged)
 }
 
+// createTable creates t without its foreign keys, and with deferKeys also without the indexes that can be added later. Unless single
+// is set, it first drops what an earlier attempt has left.
 func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys, single bool) error {
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil {
 		return err
@@ -73,8 +74,8 @@ func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys,
 	return exec(ctx, cn, whole.statementFor(t))
 }
 
-// tryDeferred makes the lean table and sees whether it becomes the whole one when the
-// keys are added; if so the lean one is left.
+// tryDeferred creates the table without keys (lean), and tests whether adding them gives exactly the definition whole. If so, it drops
+// the keys again and leaves the lean table.
 func tryDeferred(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole, lean definition, keys []string) (exact bool, err error) {
 	if err := exec(ctx, cn, lean.statementFor(t)); err != nil {
 		return false, err
@@ -122,8 +123,7 @@ func (s *Server) Index(ctx context.Context, t snapshot.Table) error {
 	})
 }
 
-// addItems adds keys or constraints in one change; those for full text one by one,
-// since InnoDB makes no two of them in place.
+// addItems adds indexes or constraints in one ALTER TABLE. Each FULLTEXT index gets its own, because InnoDB cannot add two in place.
 func addItems(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []string) error {
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil {
 		return err
@@ -148,8 +148,8 @@ func addItems(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []strin
 	return nil
 }
 
-// constrain adds the foreign keys that a table lacks, sets its counter, and notes
-// what is not as it was.
+// constrain adds a table's missing foreign keys and sets its AUTO_INCREMENT. It returns a note if the definition differs from the
+// source's.
 func constrain(ctx context.Context, cn *sql.Conn, t snapshot.Table) ([]snapshot.Note, error) {
 	text, err := showCreate(ctx, cn, t.ID())
 	if err != nil || text == t.Create {

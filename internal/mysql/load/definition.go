@@ -8,9 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// definition is the statement that makes a table, cut into its parts, as SHOW CREATE
-// TABLE lays it out: the head up to the opening bracket, an item a line (columns,
-// keys, constraints), and from the closing bracket the options.
+// definition is the output of SHOW CREATE TABLE in three parts: the head before the opening parenthesis, one item for each column, index
+// and constraint, and the tail with the table options.
 type definition struct {
 	head  string
 	items []string
@@ -25,8 +24,7 @@ const (
 
 var errDefinition = errors.New("statement is not laid out as SHOW CREATE TABLE does")
 
-// parseDefinition cuts a statement. Put together again the parts are the same, byte
-// for byte, or the error says that they are not.
+// parseDefinition splits the output of SHOW CREATE TABLE. It fails unless the parts join to the same text, byte for byte.
 func parseDefinition(create string) (definition, error) {
 	var d definition
 	start, depth := 0, 0
@@ -58,7 +56,7 @@ func parseDefinition(create string) (definition, error) {
 	return d, errDefinition
 }
 
-// firstToken is the token that a text begins with, as it is written.
+// firstToken returns the first SQL token of text, with its quotes.
 func firstToken(text string) string {
 	for t := range sqltext.Scan(text, sqltext.Mode{}) {
 		if t.Kind != sqltext.Unclear {
@@ -72,7 +70,7 @@ func (d definition) String() string {
 	return d.head + definitionOpens + strings.Join(d.items, definitionJoins) + definitionCloses + d.tail
 }
 
-// without is the definition without those items that drop says.
+// without returns the definition without the items for which drop is true.
 func (d definition) without(drop func(item string) bool) definition {
 	kept := make([]string, 0, len(d.items))
 	for _, item := range d.items {
@@ -84,7 +82,7 @@ func (d definition) without(drop func(item string) bool) definition {
 	return d
 }
 
-// missing are the items that other has and d lacks, in order.
+// missing returns the items that other has and d lacks, in order.
 func (d definition) missing(other definition) []string {
 	have := map[string]bool{}
 	for _, item := range d.items {
@@ -93,10 +91,8 @@ func (d definition) missing(other definition) []string {
 	return other.without(func(item string) bool { return have[item] }).items
 }
 
-// inheriting is the definition in which columns that have the table's collation
-// because it is the table's say nothing of it, as when they were made. The server
-// shows them with COLLATE alone, and those that were given one with CHARACTER SET too;
-// to be told COLLATE alone makes a column one of the latter.
+// inheriting removes the COLLATE clause from columns that only inherit the table's collation. SHOW CREATE TABLE prints those
+// with COLLATE alone, and explicit ones with CHARACTER SET too. Sending COLLATE back would make the collation explicit.
 func (d definition) inheriting() definition {
 	at := indexUnquoted(d.tail, " COLLATE=")
 	if at < 0 {
@@ -123,7 +119,7 @@ func (d definition) inheriting() definition {
 	return d
 }
 
-// keyName is the quoted name of the key that an item defines. It is empty for the primary key and for other items.
+// keyName returns the quoted name of the index that an item of a definition defines, or "" for the primary key and other items.
 func keyName(item string) string {
 	for _, kind := range []string{"KEY ", "UNIQUE KEY ", "FULLTEXT KEY ", "SPATIAL KEY "} {
 		if rest, ok := strings.CutPrefix(item, kind); ok && strings.HasPrefix(rest, "`") {
@@ -141,9 +137,8 @@ func isForeignKey(item string) bool {
 	return len(head) == 4 && head[0].Is("CONSTRAINT") && sqltext.Begins(head[2:], "FOREIGN KEY")
 }
 
-// deferrable are the keys that may be made when the rows are in: all but the one
-// that rows are found by, those of an AUTO_INCREMENT column, which cannot be without
-// one, and InnoDB's own for full text.
+// deferrable returns the indexes that can be built after the load. It excludes the key that identifies rows, indexes on an
+// AUTO_INCREMENT column (which needs one), and InnoDB's FTS_DOC_ID_INDEX.
 func (d definition) deferrable(t snapshot.Table) []string {
 	counted := ""
 	for _, item := range d.items {
@@ -165,7 +160,7 @@ func (d definition) deferrable(t snapshot.Table) []string {
 	return keys
 }
 
-// indexUnquoted is where the first sought begins that is in no name and no string, or -1.
+// indexUnquoted is strings.Index that skips quoted names and string literals.
 func indexUnquoted(text, sought string) int {
 	at := strings.Index(text, sought)
 	for t := range sqltext.Scan(text, sqltext.Mode{}) {

@@ -9,12 +9,10 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// feedBytes is about how much text is made while the driver sends what was made
-// before it.
+// feedBytes is the approximate size of a feed's buffer. One buffer is filled while the driver sends the other.
 const feedBytes = 256 << 10
 
-// feed turns rows into text for the driver to read, in a goroutine of its own, for
-// the driver pulls and rows are pushed.
+// feed is an io.Reader of rows as LOAD DATA text. It encodes in its own goroutine, because rows are pushed and the driver pulls.
 type feed struct {
 	text *text
 	rows restore.Rows
@@ -39,14 +37,13 @@ func newFeed(t snapshot.Table, rows restore.Rows) *feed {
 	return f
 }
 
-// reader begins. The driver calls it when the server asks for the text, which it
-// does not if it refuses the statement.
+// reader starts the encoding. The driver calls it when the server asks for the data, so never for a refused statement.
 func (f *feed) reader() io.Reader {
 	f.begun.Do(func() { f.worker.Go(f.fill) })
 	return f
 }
 
-// stop ends it and returns how many rows were given.
+// stop ends the encoding and returns the number of rows encoded.
 func (f *feed) stop() int64 {
 	f.ended.Do(func() { close(f.quit) })
 	f.worker.Wait()
@@ -90,7 +87,7 @@ func (f *feed) hand(buffer []byte) error {
 	}
 }
 
-// Read implements io.Reader. What was made before an error is read before it.
+// Read implements io.Reader. It returns an encoding error only after all buffers that were sent before it.
 func (f *feed) Read(p []byte) (int, error) {
 	if len(f.rest) == 0 {
 		if f.current != nil {

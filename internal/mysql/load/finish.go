@@ -13,8 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Finish implements restore.Target. What the restore remembers goes last, so that
-// any error leaves a server that another try finishes.
+// Finish implements restore.Target. It drops the saved progress last, so that another attempt can finish after any error.
 func (s *Server) Finish(ctx context.Context) (notes []snapshot.Note, err error) {
 	if s.sealed {
 		return s.notes, s.finished(ctx)
@@ -28,7 +27,7 @@ func (s *Server) Finish(ctx context.Context) (notes []snapshot.Note, err error) 
 	return s.notes, err
 }
 
-// complete makes everything that is not a table or its rows.
+// complete creates everything except tables and rows: foreign keys, histograms, accounts, grants, views and stored programs.
 func (s *Server) complete(ctx context.Context, cn *sql.Conn) error {
 	for _, d := range s.job.Schema.Databases {
 		if err := s.createDatabase(ctx, cn, d.Name); err != nil { // those without tables
@@ -80,7 +79,7 @@ func (s *Server) complete(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// seal says which transactions the server has, puts its settings back, and closes it.
+// seal ends a load: it sets gtid_purged to the snapshot's GTIDs, restores the global variables, and turns super_read_only on.
 func (s *Server) seal(ctx context.Context, cn *sql.Conn) error {
 	err := exec(ctx, cn, resetSQL)
 	if conn.ErrorNumber(err) == errSyntax {
@@ -115,7 +114,7 @@ func (s *Server) seal(ctx context.Context, cn *sql.Conn) error {
 	return s.closeAgain(ctx, cn)
 }
 
-// leaveNoAccount drops the account of a restore that is there for it alone.
+// leaveNoAccount drops the account that the restore logs in with, if it exists only for the restore (Options.Passing).
 func (s *Server) leaveNoAccount(ctx context.Context, cn *sql.Conn) error {
 	if !s.opts.Passing || s.has(s.self) {
 		return nil
@@ -123,7 +122,7 @@ func (s *Server) leaveNoAccount(ctx context.Context, cn *sql.Conn) error {
 	return execf(ctx, cn, dropUserSQL, accountText(s.self))
 }
 
-// finished takes a server as it is that an earlier try put the snapshot into.
+// finished is Finish for a server that an earlier attempt has loaded completely.
 func (s *Server) finished(ctx context.Context) error {
 	if s.opts.Keep {
 		return nil
@@ -146,7 +145,7 @@ func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
 	return topology.ParseGTIDSet(executed[0])
 }
 
-// Forget removes what Keep left. The server stays closed.
+// Forget drops the saved progress and the temporary account that Options.Keep has left. The server stays read-only.
 func (s *Server) Forget(ctx context.Context) error {
 	return s.namedSession(ctx, func(cn *sql.Conn) error {
 		if err := s.letIn(ctx, cn); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// openFor makes the server ready. The first try writes down the global variables that a load or a replay changes, so
-// that a later one puts them back if this one is killed.
+// openFor sets the global variables for the load. The first attempt saves the values that a load or a replay changes, so that a
+// later attempt can restore them if this one is killed.
 func (s *Server) openFor(ctx context.Context, cn *sql.Conn, resumed bool) error {
 	if s.sealed { // it is ready and closed, but a replay may have been killed
 		return s.afterKilledReplay(ctx, cn)
@@ -37,7 +37,7 @@ func (s *Server) openFor(ctx context.Context, cn *sql.Conn, resumed bool) error 
 	return err
 }
 
-// makeState makes the database in which the server remembers this job, and the present values of the variables.
+// makeState creates the database that records this job's progress, and saves the current values of the variables in it.
 func (s *Server) makeState(ctx context.Context, cn *sql.Conn, changed []variables.Setting) error {
 	if err := conn.Exec(ctx, cn, makeStateSQL...); err != nil {
 		return err
@@ -60,7 +60,7 @@ func (s *Server) makeState(ctx context.Context, cn *sql.Conn, changed []variable
 	return nil
 }
 
-// remembered are the variables as they were before the first try, in the order in which they are put back.
+// remembered returns the global variables as they were before the first attempt, in the order in which to restore them.
 func remembered(ctx context.Context, cn *sql.Conn) (before []variables.Setting, err error) {
 	values := map[string]string{}
 	var name, value string
@@ -73,7 +73,7 @@ func remembered(ctx context.Context, cn *sql.Conn) (before []variables.Setting, 
 	return before, err
 }
 
-// afterKilledReplay stops a replay that is still linked to a source that is gone, and puts back what it had set.
+// afterKilledReplay stops the replication that a killed replay has left, and restores the global variables that it had set.
 func (s *Server) afterKilledReplay(ctx context.Context, cn *sql.Conn) error {
 	links, err := one[int](ctx, cn, replayLinksSQL)
 	if err != nil || links == 0 {
@@ -99,7 +99,7 @@ func (s *Server) afterKilledReplay(ctx context.Context, cn *sql.Conn) error {
 	return s.putBack(ctx, cn)
 }
 
-// putBack sets what openFor changed.
+// putBack restores the global variables that openFor changed.
 func (s *Server) putBack(ctx context.Context, cn *sql.Conn) error {
 	_, refused, err := variables.Change(ctx, cn, s.before)
 	for _, text := range refused {

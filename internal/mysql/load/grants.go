@@ -9,8 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// splitGrant cuts a statement of SHOW GRANTS into one for each privilege, column and
-// role: of those the server may refuse one and take the others.
+// splitGrant splits a line of SHOW GRANTS into one statement for each privilege, column and role, because the server may refuse only some.
 func splitGrant(statement string) []string {
 	list, isGrant := strings.CutPrefix(statement, "GRANT ")
 	end := indexUnquoted(list, " ON ")
@@ -39,7 +38,7 @@ func splitGrant(statement string) []string {
 	return out
 }
 
-// splitList cuts at commas that are in no name, no string and no brackets.
+// splitList splits at commas outside quoted names, strings and parentheses.
 func splitList(list string) []string {
 	var out []string
 	start, depth := 0, 0
@@ -56,7 +55,7 @@ func splitList(list string) []string {
 	return append(out, strings.TrimSpace(list[start:]))
 }
 
-// renamed is a grant of one privilege under its later names, empty if it has none.
+// renamed returns the grants that replace a grant of one privilege in newer MySQL versions, if there are any.
 func renamed(statement string) (out []string) {
 	name, rest, _ := strings.Cut(strings.TrimPrefix(statement, "GRANT "), " ")
 	for _, later := range topology.PrivilegeSuccessors(name) {
@@ -65,8 +64,7 @@ func renamed(statement string) (out []string) {
 	return slices.Clip(out)
 }
 
-// Grants are the statements that make an account that can fill a server: it has what root has, and they hold its
-// password.
+// Grants returns the statements that create a restore account with root's privileges. They contain its password.
 func Grants(a mysql.Account) []string {
 	who := quoteAccount(a.User, "%")
 	return []string{

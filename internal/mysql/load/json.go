@@ -22,7 +22,7 @@ import (
 // 123456789.1234568 (MySQL bug 116160). There all DOUBLEs of such a row are put in as
 // what they are: all, so that rows of the same shape remain of one kind.
 
-// odd is a value in a document of a row that a server would not read as it is.
+// odd is a value in a JSON document that the server would change when it parses the text. It is loaded with an explicit cast.
 type odd struct {
 	column int
 	path   string // of MySQL's JSON paths, keys quoted
@@ -30,8 +30,8 @@ type odd struct {
 	token  []byte
 }
 
-// oddValues are those of a row, none for most. misreads is whether the server does
-// not read every DOUBLE as it is.
+// oddValues returns the JSON values of a row that need a cast; most rows have none. misreads says that the server misreads some
+// doubles.
 func oddValues(columns []snapshot.Column, fields [][]byte, misreads bool) (all []odd, err error) {
 	for i, c := range columns {
 		if c.Kind != "json" || fields[i] == nil {
@@ -57,7 +57,7 @@ func oddValues(columns []snapshot.Column, fields [][]byte, misreads bool) (all [
 	return all, nil
 }
 
-// jsonExpression is a stored document as an SQL expression that every server reads as it is.
+// jsonExpression returns an SQL expression that gives exactly the stored JSON document on every server.
 func jsonExpression(c snapshot.Column, field []byte) (string, error) {
 	odds, err := oddValues([]snapshot.Column{c}, [][]byte{field}, true)
 	value := "CAST(CONVERT(" + sqltext.String(string(jsondoc.Text(field))) + " USING utf8mb4) AS JSON)"
@@ -71,7 +71,7 @@ func jsonExpression(c snapshot.Column, field []byte) (string, error) {
 	return "JSON_REPLACE(" + strings.Join(arguments, ", ") + ")", nil
 }
 
-// guessTypes finds the numbers in a document's text that can only be decimals.
+// guessTypes returns, by offset, the numbers in a JSON text that can only be DECIMALs.
 func guessTypes(doc []byte) (types map[int]jsondoc.Type) {
 	jsondoc.EachToken(doc, func(at int, token []byte) {
 		if isOdd(token) {
@@ -84,7 +84,7 @@ func guessTypes(doc []byte) (types map[int]jsondoc.Type) {
 	return types
 }
 
-// has says whether there is such a token, without asking where.
+// has reports whether any token of a JSON document satisfies such.
 func has(doc []byte, such func(token []byte) bool) bool {
 	found := false
 	jsondoc.EachToken(doc, func(_ int, token []byte) {
@@ -93,9 +93,8 @@ func has(doc []byte, such func(token []byte) bool) bool {
 	return found
 }
 
-// isOdd says whether a token is a number that would be printed otherwise once it had
-// been a DOUBLE. The server prints DOUBLEs from 1e15 on, and very small ones, with an
-// exponent, and the fewest digits that tell them from their neighbours.
+// isOdd reports whether a JSON number would print differently after conversion to DOUBLE, and so must be a DECIMAL. The server prints a
+// DOUBLE with the fewest digits that identify it, and with an exponent if it is very small or at least 1e15.
 func isOdd(token []byte) bool {
 	if !jsondoc.IsNumber(token) {
 		return false
@@ -131,9 +130,8 @@ func isDouble(token []byte) bool {
 	return jsondoc.IsNumber(token) && bytes.ContainsAny(token, ".eE")
 }
 
-// isLong says whether a token is a DOUBLE that a server which misreads some may misread.
-// It takes the digits for a whole number, and multiplies or divides that by a power of
-// ten: exact if a DOUBLE holds each of the two, for then only the result is rounded.
+// isLong reports whether a token is a DOUBLE that MySQL bug 116160 may misread. The server reads the digits as an integer and
+// scales it by a power of ten. That is exact if each of the two fits a DOUBLE, because only the result is then rounded.
 func isLong(token []byte) bool {
 	if !isDouble(token) {
 		return false
@@ -146,7 +144,7 @@ func isLong(token []byte) bool {
 	return err != nil || digits > 1<<53 || power < -22 || power > 22
 }
 
-// level is an object or array that the walk is in.
+// level is an object or array that encloses the current token of a JSON document.
 type level struct {
 	array bool
 	index int
@@ -154,8 +152,8 @@ type level struct {
 	value bool   // a value comes next, in an object
 }
 
-// oddIn finds the paths of the values whose types are given by their offsets; with
-// doubles also those of every DOUBLE.
+// oddIn returns the JSON paths and casts of the values in types, which is keyed by offset. With doubles, it includes every
+// DOUBLE.
 func oddIn(doc []byte, types map[int]jsondoc.Type, doubles bool) (all []odd) {
 	var levels []level
 	jsondoc.EachToken(doc, func(at int, token []byte) {
@@ -204,9 +202,8 @@ func pathOf(levels []level) string {
 	return b.String()
 }
 
-// oddKind is what puts the odd numbers of a row into its documents: an expression for
-// each column, of the variables @odd0, @odd1 and so on, so many. Rows of one kind go
-// in together.
+// oddKind holds the JSON_REPLACE arguments, by column, that cast a row's typed values from the variables @odd0, @odd1 and so on. Rows with
+// the same plan are loaded by one statement.
 type oddKind struct {
 	sets    map[int]string
 	numbers int

@@ -15,7 +15,7 @@ type keyJoin struct {
 	create, delete string
 }
 
-// keyJoinOf takes the quoted name of the temporary table.
+// keyJoinOf returns the keyJoin for t. temporary is the quoted name of the temporary table.
 func keyJoinOf(t snapshot.Table, temporary string) keyJoin {
 	keys := snapshot.Table{Create: t.Create}
 	var names, equal []string

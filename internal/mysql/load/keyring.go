@@ -16,8 +16,8 @@ const (
 	unencrypted = " ENCRYPTION='N'"
 )
 
-// checkKeyring warns of what is encrypted at the source and cannot be here. Those tables and databases are made
-// without encryption: a keyring is set up in the server's installation, which a restore does not touch.
+// checkKeyring warns of each encrypted table and database if the server has no keyring. They are then created unencrypted: a keyring
+// belongs to the server's installation, which a restore does not change.
 func (s *Server) checkKeyring(ctx context.Context, cn *sql.Conn) (err error) {
 	has, err := variables.HasKeyring(ctx, cn)
 	if s.noKeyring = !has; err != nil || has {
@@ -41,7 +41,7 @@ func (s *Server) checkKeyring(ctx context.Context, cn *sql.Conn) (err error) {
 	return nil
 }
 
-// plain is a definition as this server can have it.
+// plain returns a CREATE statement with encryption turned off if the server has no keyring.
 func (s *Server) plain(create string) string {
 	if !s.noKeyring {
 		return create

@@ -9,22 +9,22 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// serverWide are errors that are not of the one thing that is made: of the session's own
-// rights, of what runs out, of a server that ends. Another try may find them gone.
+// serverWide are MySQL errors that do not concern one object: missing privileges, exhausted resources, or a shutdown. Another
+// attempt may succeed.
 var serverWide = []uint16{1021, 1037, 1038, 1040, 1041, 1044, 1045, 1053, 1114, 1205, 1206, 1213, 1227, 1290, 1317, 1410, 1836, 3024}
 
-// lacking are errors of what this server does not have and the source had: a plugin, a
-// time zone, a privilege, a tablespace. They say nothing against the copy.
+// lacking are MySQL errors for a plugin, time zone, privilege or tablespace that only the source had. They are no fault of
+// the backup.
 var lacking = []uint16{errPluginMissing, errNoPrivilege, errUnknownZone, errNoTablespace, errNoLibrary, errNoLibraryFile}
 
-// leave makes a note of what the server did not make, so that everything else is
-// restored: of names it as snapshot.CompareSchemas does, statement would make it. An
-// error that is not of that thing alone is returned.
+// leave turns the server's refusal of one object into a note, so that the restore continues. of names the object as
+// snapshot.CompareSchemas does, and statement would create it. Other errors are returned.
 func (s *Server) leave(of, statement string, err error) error {
 	return s.leaveStale(of, statement, err, false)
 }
 
-// leaveStale is leave for what may have been broken at the source. If it was, the server does not differ for lack of it.
+// leaveStale is noteFailure for an object that may have been broken at the source (stale). The lack of a stale object is not
+// a difference.
 func (s *Server) leaveStale(of, statement string, err error, stale bool) error {
 	number := conn.ErrorNumber(err)
 	if err == nil || number == 0 || slices.Contains(serverWide, number) {
@@ -44,7 +44,7 @@ func (s *Server) leaveStale(of, statement string, err error, stale bool) error {
 
 func (s *Server) note(n snapshot.Note) { s.notes = append(s.notes, n) }
 
-// tell makes a note of what is known before the first row goes in.
+// tell records a note and passes it to Options.Tell at once. It is for problems that are known before the first row is loaded.
 func (s *Server) tell(n snapshot.Note) {
 	s.note(n)
 	if s.opts.Tell != nil {

@@ -18,9 +18,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Live is a server in use that a part of a backup is put into: a restore.Target. It writes as any client does, so that replicas
-// and backups get the rows, and it changes no setting. The tables are filled in work databases, and Finish moves them into place
-// at once. What an interrupted attempt has filled is dropped.
+// Live is a restore.Target that restores selected tables or databases into a server in use. It writes like any client, so replicas and
+// backups get the rows, and it changes no setting. It loads the tables in work databases, and Finish moves them into place at once. The
+// rows of an interrupted attempt are dropped.
 type Live struct {
 	server  *Server
 	part    restore.Selection
@@ -71,7 +71,7 @@ func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.
 	return l, finished, nil
 }
 
-// once passes each note on the first time only. tell may be nil.
+// once returns a callback that passes each distinct note to tell only once. tell may be nil.
 func once(tell func(snapshot.Note)) func(snapshot.Note) {
 	told := map[snapshot.Note]bool{}
 	return func(n snapshot.Note) {
@@ -141,8 +141,8 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 	})
 }
 
-// admitOlder lets a part into a server of an older series than the snapshot's, as the master is during a rolling upgrade. A table
-// that it cannot hold fails in its work database, before anything is replaced.
+// admitOlder allows a partial restore into an older MySQL series than the snapshot's, such as the master during a rolling
+// upgrade. An incompatible table fails in its work database, before anything is replaced.
 func (l *Live) admitOlder(ctx context.Context, cn *sql.Conn) error {
 	s := l.server
 	version, err := one[string](ctx, cn, versionSQL)
@@ -154,7 +154,7 @@ func (l *Live) admitOlder(ctx context.Context, cn *sql.Conn) error {
 	return err
 }
 
-// plan looks at the server as it is now, and plans how the job's tables get into place.
+// plan reads the server's current schema, and plans how the restored tables are moved into place.
 func (l *Live) plan(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	found, err := readCatalog(ctx, cn, l.server.job, l.part)
 	if err != nil {
@@ -248,7 +248,7 @@ func (l *Live) Close() (err error) {
 	return errors.Join(err, l.server.Close())
 }
 
-// dropWork drops the work databases. That of the plan goes first, for a plan without work tables counts as begun.
+// dropWork drops the work databases. It drops the plan's first, because a plan without work tables counts as begun.
 func dropWork(ctx context.Context, cn *sql.Conn) error {
 	names, err := conn.Column[string](ctx, cn, workDatabasesSQL)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// catalog is what a server in use has where a part of a backup is to go.
+// catalog is the existing schema of a server in use, as far as it matters to a partial restore.
 type catalog struct {
 	databases []string
 	// isView has all tables and views.
@@ -45,14 +45,15 @@ const (
 	kindTrigger    = "TRIGGER"
 )
 
-// ownedName is such a name, in lower case.
+// ownedName is the lower-case name of a foreign key, check or trigger, which is unique in its database.
 type ownedName struct{ kind, database, name string }
 
+// ownedAs returns the ownedName of a foreign key, check or trigger.
 func ownedAs(kind, database, name string) ownedName {
 	return ownedName{kind, database, strings.ToLower(name)}
 }
 
-// owner is the table that has a name, and how the name is spelt there.
+// owner is the table that has a foreign key, check or trigger, with the exact spelling of that name.
 type owner struct {
 	table snapshot.TableID
 	name  string
@@ -167,7 +168,7 @@ func (c *catalog) readReplaced(ctx context.Context, cn *sql.Conn, job restore.Jo
 	return nil
 }
 
-// readObjects adds what decides about the part's views, routines and events.
+// readObjects reads the server's own versions of the restored views, routines and events, and the grants on routines.
 func (c *catalog) readObjects(ctx context.Context, cn *sql.Conn, job restore.Job, part restore.Selection) (err error) {
 	c.objects, c.grants = map[string]string{}, map[string][]string{}
 	for _, o := range job.Schema.Objects {

@@ -24,7 +24,7 @@ func (p *planner) checkCopy() error {
 	return nil
 }
 
-// databaseCopy judges the views, routines, triggers and events of a database that is restored under another name.
+// databaseCopy rewrites and checks the views, routines, triggers and events of a database that is restored under another name.
 type databaseCopy struct {
 	from, to string
 	// members are the names of the database's tables and objects, and columns those of its columns, in lower case.
@@ -34,7 +34,8 @@ type databaseCopy struct {
 	folds bool
 }
 
-// copyObjects makes the job's objects those of the database's copy, and leaves out those that could write outside it.
+// copyObjects rewrites the job's views and stored programs for a database that is restored under another name. It leaves out those that
+// could write outside the copy.
 func (p *planner) copyObjects() {
 	c := databaseCopy{from: p.Part.Databases[0], to: p.Part.As.Database, members: map[string]bool{}, columns: map[string]bool{}, live: p.live,
 		folds: !slices.Contains([]string{"", "0"}, p.job.Schema.Settings["lower_case_table_names"])}
@@ -76,7 +77,7 @@ func (p *planner) copyObjects() {
 	}
 }
 
-// tokensOf reads an object's statement as the session of its maker did.
+// tokensOf tokenizes an object's CREATE statement under the sql_mode and character set that it was created with.
 func tokensOf(o snapshot.Object) (tokens []sqltext.Token, certain bool) {
 	modes := strings.Split(o.SQLMode, ",")
 	return sqltext.Tokens(o.Create, sqltext.Mode{ANSIQuotes: slices.Contains(modes, "ANSI_QUOTES"),
@@ -84,7 +85,7 @@ func tokensOf(o snapshot.Object) (tokens []sqltext.Token, certain bool) {
 		OtherCharset:       o.Charset != "" && !strings.HasPrefix(o.Charset, "utf8")})
 }
 
-// dotted is two names with a dot between them: a database and its member, or a table and its column.
+// dotted is a name of the form a.b: a database and an object in it, or a table and its column.
 type dotted struct {
 	id    snapshot.TableID
 	first sqltext.Token
@@ -113,8 +114,8 @@ func (c databaseCopy) dottedIn(tokens []sqltext.Token) (all []dotted) {
 	return all
 }
 
-// requalify names the copy wherever a statement names a member of the original. It leaves strings and comments alone, and the
-// columns of a table that is named like the database, or what may be such a column.
+// requalify replaces the original database's name by the copy's in qualified names. It does not change strings, comments, or what may be a
+// column of a table that is named like the database.
 func (c databaseCopy) requalify(o snapshot.Object) string {
 	tokens, _ := tokensOf(o)
 	var out strings.Builder
@@ -130,7 +131,7 @@ func (c databaseCopy) requalify(o snapshot.Object) string {
 	return out.String() + o.Create[done:]
 }
 
-// ofOriginal reports whether a dotted name reads as a member of the original.
+// ofOriginal reports whether a dotted name may refer to a table or object of the original database.
 func (c databaseCopy) ofOriginal(d dotted) bool {
 	return d.id.Database == c.from && c.members[strings.ToLower(d.id.Name)]
 }
@@ -145,7 +146,8 @@ func (c databaseCopy) shadowedIn(tokens []sqltext.Token) bool {
 	return false
 }
 
-// outside returns what a statement names in other databases. Of the server's own only procedures count, for one runs any text.
+// outside returns a statement's references to other databases. In system databases only procedure calls count, because a procedure
+// there can run any SQL.
 func (c databaseCopy) outside(tokens []sqltext.Token) []dotted {
 	return slices.DeleteFunc(c.dottedIn(tokens), func(d dotted) bool {
 		switch database := d.id.Database; {
@@ -163,8 +165,8 @@ func (c databaseCopy) outside(tokens []sqltext.Token) []dotted {
 	})
 }
 
-// whyUnsafe says how a requalified object could write outside the copy, or which of those that are left out it uses. It errs on
-// the side of unsafe, and is empty for a safe one.
+// whyUnsafe returns how a rewritten object could write outside the copy, or which left-out object it uses. It returns "" only for an object
+// that is certainly safe.
 func (c databaseCopy) whyUnsafe(o snapshot.Object, left []snapshot.Object) string {
 	tokens, certain := tokensOf(o)
 	if !certain {
@@ -201,7 +203,7 @@ func (c databaseCopy) whyUnsafe(o snapshot.Object, left []snapshot.Object) strin
 	return ""
 }
 
-// readOnlyView returns a view through which nothing can be written: that is so for one with a temporary table.
+// readOnlyView rewrites a CREATE VIEW to ALGORITHM=TEMPTABLE, which makes the view not updatable.
 func readOnlyView(create string) string {
 	for _, algorithm := range []string{"UNDEFINED", "MERGE"} {
 		if rest, found := strings.CutPrefix(create, "CREATE ALGORITHM="+algorithm); found {

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
-// foreignKey is a foreign key that a plan looks at or makes.
+// foreignKey is a foreign key that a placement inspects or creates.
 type foreignKey cascade.Key
 
 // foreignKeys returns the foreign keys in the definition of a table.
@@ -22,7 +22,7 @@ func foreignKeys(table snapshot.TableID, d definition) (keys []foreignKey) {
 	return keys
 }
 
-// add is the statement that makes the key. With foreign_key_checks off it changes the definition alone.
+// add returns the ALTER TABLE that adds the key. With foreign_key_checks off, it changes only the definition.
 func (k foreignKey) add() string { return fmt.Sprintf(alterSQL, quoteID(k.Child), k.clause()) }
 
 func (k foreignKey) clause() string {
@@ -37,7 +37,7 @@ func (k foreignKey) clause() string {
 	return clause
 }
 
-// actsAs reports whether two keys of a table on the same columns do the same.
+// actsAs reports whether two foreign keys on the same columns have the same parent, parent columns and actions.
 func (k foreignKey) actsAs(other foreignKey) bool {
 	same := func(a, b sqltext.Action) bool { return a == b || !a.ChangesRows() && !b.ChangesRows() }
 	return k.Parent == other.Parent && slices.Equal(k.ParentColumns, other.ParentColumns) && same(k.OnDelete, other.OnDelete) &&
@@ -107,6 +107,7 @@ func (t keyType) clashes(other keyType) bool {
 	return differ(t.base, other.base) || differ(t.collation, other.collation)
 }
 
+// keyTypeOf returns the keyType of a column, and whether the table has that column.
 func keyTypeOf(d definition, column string) (t keyType, there bool) {
 	at := slices.IndexFunc(d.items, func(item string) bool { return strings.EqualFold(columnOf(item), column) })
 	if at < 0 {
@@ -132,7 +133,7 @@ func keyTypeOf(d definition, column string) (t keyType, there bool) {
 	return t, true
 }
 
-// noteRelatives names the tables that stay as they are, although foreign keys tie their rows to restored ones.
+// noteRelatives adds notes on the tables that are not restored but have foreign keys to or from restored ones.
 func (p *planner) noteRelatives() {
 	graph := cascade.GraphOf(slices.Concat(p.job.Schema.Tables, p.job.Others))
 	graph.Add(p.live.references...)

@@ -26,7 +26,7 @@ func (m member) is(other member) bool {
 	return m.kind == other.kind && strings.EqualFold(m.name, other.name)
 }
 
-// drop is the clause that removes it.
+// drop returns the ALTER TABLE clause that drops the element.
 func (m member) drop() string {
 	if m.name == "" {
 		return "DROP " + m.kind
@@ -34,7 +34,7 @@ func (m member) drop() string {
 	return "DROP " + m.kind + " " + sqltext.Identifier(m.name)
 }
 
-// membersOf returns the members of the table from, as they are named once it is the table to.
+// membersOf returns a table's columns, indexes and checks, with the names that they have after the table from is renamed to to.
 func membersOf(d definition, from, to snapshot.TableID) (all []member) {
 	for _, item := range d.inheriting().items {
 		switch name, rest := cutCheck(item); {
@@ -52,8 +52,8 @@ func membersOf(d definition, from, to snapshot.TableID) (all []member) {
 	return all
 }
 
-// meaning returns the tokens of an item or of options without what two servers spell differently for one definition:
-// the table's own collation, and the introducers of strings.
+// meaning returns the tokens of a definition without those that servers print differently: the table's own collation, and character set
+// introducers.
 func meaning(text, collation string) (words []string) {
 	tokens, _ := sqltext.Tokens(text, sqltext.Mode{})
 	for i := 0; i < len(tokens); i++ {
@@ -68,12 +68,12 @@ func meaning(text, collation string) (words []string) {
 	return words
 }
 
-// meaningIn is the meaning of a member of that table.
+// meaningIn returns the element's tokens in a form that can be compared between servers. d is its table.
 func (m member) meaningIn(d definition) []string {
 	return meaning(sqltext.Comparable("CREATE TABLE t ("+m.item+")"), tableCollation(d))
 }
 
-// noteLater compares a live table with the restored one that takes over from it.
+// noteLater adds notes on the schema changes that a live table loses when the restored table replaces it.
 func (p *planner) noteLater(former, to snapshot.TableID) {
 	now, known := p.live.definitions[former]
 	if !known {
@@ -128,7 +128,7 @@ func (p *planner) noteLater(former, to snapshot.TableID) {
 
 var counterOption = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
 
-// noteOptions compares the options, and the partitions that follow them on lines of their own.
+// noteOptions adds notes on the table options and partitions that differ between the live table (now) and the restored one (then).
 func (p *planner) noteOptions(to snapshot.TableID, now, then definition) {
 	options, partitions, _ := strings.Cut(counterOption.ReplaceAllString(now.tail, ""), "\n")
 	oldOptions, oldPartitions, _ := strings.Cut(counterOption.ReplaceAllString(then.tail, ""), "\n")
@@ -147,7 +147,7 @@ func (p *planner) noteOptions(to snapshot.TableID, now, then definition) {
 	}
 }
 
-// noteUsers names the objects that stay, and that name both a table and a column that it loses.
+// noteUsers adds a note on the views and stored programs that stay and name a column which the table loses.
 func (p *planner) noteUsers(table snapshot.TableID, column string) {
 	var users []string
 	for _, o := range p.live.bodies {
@@ -168,7 +168,7 @@ func mentions(o snapshot.Object, name string) bool {
 	return slices.ContainsFunc(tokens, func(t sqltext.Token) bool { return strings.EqualFold(t.Name(), name) })
 }
 
-// listed names things in a sentence.
+// listed joins the names with commas.
 func listed[T fmt.Stringer](things []T) string {
 	names := make([]string, len(things))
 	for i, thing := range things {

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// columnOf is the name of the column that an item defines. It is empty for other items.
+// columnOf returns the name of the column that an item of a definition defines, or "" for other items.
 func columnOf(item string) string {
 	if !strings.HasPrefix(item, "`") {
 		return ""
@@ -25,7 +25,7 @@ func cutCheck(item string) (name, rest string) {
 	return "", ""
 }
 
-// wordAfter is the token that follows a clause's beginning in a definition. It is empty without that clause.
+// wordAfter returns the token after clause in text, or "" if text has no such clause.
 func wordAfter(text, clause string) string {
 	if at := indexUnquoted(text, clause); at >= 0 {
 		return firstToken(text[at+len(clause):])
@@ -33,7 +33,7 @@ func wordAfter(text, clause string) string {
 	return ""
 }
 
-// tableCollation is empty where the definition names none.
+// tableCollation returns the COLLATE option of a table, or "" if it has none.
 func tableCollation(d definition) string { return wordAfter(d.tail, " COLLATE=") }
 
 // triggerNames finds a trigger's name and its table in its head, which the server writes in one form however it was created.
@@ -63,7 +63,7 @@ func triggerAs(o snapshot.Object, name string, table snapshot.TableID) snapshot.
 	return o
 }
 
-// shortened returns the first characters of a name, so many at most.
+// shortened returns the first characters of name, no more than most.
 func shortened(name string, most int) string {
 	runes := []rune(name)
 	return string(runes[:min(len(runes), most)])

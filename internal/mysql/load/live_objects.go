@@ -12,13 +12,13 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// nameOf names an object in a note.
+// nameOf returns an object's kind and qualified name, such as "view shop.v".
 func nameOf(o snapshot.Object) string { return o.Kind + " " + o.Database + "." + o.Name }
 
 func isRoutine(o snapshot.Object) bool { return o.Kind == "function" || o.Kind == "procedure" }
 
-// planObjects makes the views, routines and events of the selected databases. One that the server has in another form is replaced
-// only on request.
+// planObjects plans the views, routines and events of the selected databases. An existing one with another definition is replaced only on
+// request.
 func (p *planner) planObjects() {
 	for _, o := range p.objects {
 		if o.Kind == "trigger" {
@@ -47,7 +47,7 @@ func (p *planner) planObjects() {
 	}
 }
 
-// withStatus returns an event as enabled or disabled as it is to be. Those of a copy are disabled.
+// withStatus sets whether a restored event is enabled. It is disabled in a copy, and when its status at the master is unknown.
 func (p *planner) withStatus(o snapshot.Object) snapshot.Object {
 	if o.Kind == "event" && p.Part.Renames() {
 		o.AtMaster = snapshot.EventDisabled
@@ -63,7 +63,8 @@ func (p *planner) withStatus(o snapshot.Object) snapshot.Object {
 	return o
 }
 
-// declaresSafety reports whether a function may have a characteristic that a server with a binary log asks for.
+// declaresSafety reports whether a function may be declared DETERMINISTIC, NO SQL or READS SQL DATA, as a server with a binary log
+// requires.
 func declaresSafety(o snapshot.Object) bool {
 	tokens, _ := tokensOf(o)
 	for i := range tokens {
@@ -74,8 +75,8 @@ func declaresSafety(o snapshot.Object) bool {
 	return false
 }
 
-// planGrants deals with the privileges on a routine, which DROP takes along. Those of a replaced routine are granted again. Those of
-// one that was gone are left to a person, for they may have been revoked on purpose.
+// planGrants handles the privileges on a routine, which DROP removes. Those of a replaced routine are granted again. Those of a routine
+// that was dropped only get a note, because they may have been revoked on purpose.
 func (p *planner) planGrants(o snapshot.Object, replaced bool) {
 	if !isRoutine(o) {
 		return
@@ -98,12 +99,12 @@ func (p *planner) planGrants(o snapshot.Object, replaced bool) {
 	}
 }
 
-// grantTarget is a routine as it stands in GRANT, between the privileges and the account.
+// grantTarget returns the "ON kind name TO" part of a GRANT on a routine.
 func grantTarget(kind, database, name string) string {
 	return " ON " + strings.ToUpper(kind) + " " + sqltext.Identifier(database, name) + " TO "
 }
 
-// createObjects makes the plan's views, routines and events, but for those that an interrupted attempt or somebody else has made.
+// createObjects creates the plan's views, routines and events. It skips those that an interrupted attempt or another client has created.
 func (l *Live) createObjects(ctx context.Context, cn *sql.Conn, p *placement) error {
 	s := l.server
 	byKind := map[string][]snapshot.Object{}

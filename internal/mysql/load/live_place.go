@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// lockPatience is how long a restore tries to get its tables for itself.
+	// lockPatience is how long a restore tries to lock its tables.
 	lockPatience = 5 * time.Minute
-	// longLock is how long another session must have held a table to be waited for without asking for the table.
+	// longLock is the age from which another session's lock counts as long. The restore does not queue behind such a lock.
 	longLock = 200 * time.Millisecond
 	// switchTimeout bounds the statements under the lock, which Ctrl-C does not interrupt.
 	switchTimeout = 10 * time.Minute
@@ -71,7 +71,7 @@ func (l *Live) finishEarlier(ctx context.Context, cn *sql.Conn) (same bool, err 
 	return reflect.DeepEqual(p.Part, l.part), err
 }
 
-// place carries out a plan, or with renamed the rest of it, and drops the work databases.
+// place executes a plan and drops the work databases. renamed says that an earlier attempt has already run its RENAME TABLE.
 func (l *Live) place(ctx context.Context, cn *sql.Conn, p *placement, renamed bool) error {
 	s := l.server
 	l.placing = renamed
@@ -117,8 +117,8 @@ func (p *placement) tables() map[snapshot.TableID]bool {
 	return all
 }
 
-// whenFree repeats do while it fails for a lock. Every client of a table queues behind a session that waits for it, so do is not
-// tried while somebody holds one of the plan's tables for long.
+// whenFree repeats do while it fails with a lock timeout or deadlock. It does not try while another session holds one of the plan's
+// tables for long, because all clients of a table queue behind a waiting session.
 func (l *Live) whenFree(ctx context.Context, cn *sql.Conn, p *placement, do func() error) error {
 	told, notes := "", len(l.server.notes)
 	for began, pause := time.Now(), longLock; ; {
@@ -146,7 +146,7 @@ func (l *Live) whenFree(ctx context.Context, cn *sql.Conn, p *placement, do func
 	}
 }
 
-// longHolder names a session that has held one of the tables for longLock, or returns "".
+// longHolder describes a session that has held a lock on one of the tables for longLock, or returns "".
 func longHolder(ctx context.Context, cn *sql.Conn, tables map[snapshot.TableID]bool) (string, error) {
 	type lock struct {
 		table          snapshot.TableID
@@ -178,7 +178,8 @@ func longHolder(ctx context.Context, cn *sql.Conn, tables map[snapshot.TableID]b
 	return "", err
 }
 
-// switchTables renames the tables and makes their keys and triggers. It locks them meanwhile, so that no client writes without these.
+// switchTables renames the tables into place and creates their foreign keys and triggers. It holds LOCK TABLES, so that no client writes in
+// between.
 func (l *Live) switchTables(ctx context.Context, cn *sql.Conn, p *placement) (err error) {
 	present, err := readTables(ctx, cn)
 	if err != nil {
@@ -213,6 +214,7 @@ func (l *Live) switchTables(ctx context.Context, cn *sql.Conn, p *placement) (er
 	return l.server.createEach(ctx, cn, p.Triggers)
 }
 
+// run executes the statement, and ignores the error that means it has run before.
 func (s step) run(ctx context.Context, cn *sql.Conn) error {
 	if err := exec(ctx, cn, s.SQL); err != nil && conn.ErrorNumber(err) != s.Done {
 		return err
@@ -220,8 +222,8 @@ func (s step) run(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// rename puts the tables in place. A table goes on counting where the one that it replaces has got to, so that no number is
-// given out twice.
+// rename runs the RENAME TABLE that moves the tables into place. Each first takes over a higher AUTO_INCREMENT from the table that it
+// replaces, so that no ID is used twice.
 func (l *Live) rename(ctx context.Context, cn *sql.Conn, p *placement) error {
 	for _, m := range p.Moves {
 		next, err := one[uint64](ctx, cn, counterSQL, m.Former.Database, m.Former.Name)
@@ -246,8 +248,8 @@ func (l *Live) rename(ctx context.Context, cn *sql.Conn, p *placement) error {
 	return err
 }
 
-// noteOrphans tells of rows whose parent is missing, because one of the two tables went back in time and the other did not.
-// The restore is complete without it, so a failure is only noted.
+// noteOrphans adds notes on rows without a parent, which arise when only one of two related tables is restored. A failed check is only
+// noted, because the restore is complete without it.
 func (l *Live) noteOrphans(ctx context.Context, cn *sql.Conn, p *placement) {
 	for _, k := range p.keys {
 		switch rows, err := one[int64](ctx, cn, k.orphans()); {

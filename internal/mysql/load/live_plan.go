@@ -13,8 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// placement is the plan by which filled work tables get into place. One RENAME TABLE decides: before it the server is as it was,
-// and each step after it can be repeated. The plan is stored on the server, so that the next restore can complete it.
+// placement is the plan that moves loaded work tables into place. One RENAME TABLE is its commit point: before it the server is unchanged,
+// and each later step can be repeated. The plan is stored on the server, so that the next restore can complete it.
 type placement struct {
 	Part      restore.Selection `json:"part"`
 	Databases []string          `json:"databases"` // statements that create those that are missing
@@ -44,14 +44,14 @@ type move struct {
 	Former snapshot.TableID `json:"former,omitzero"`
 }
 
-// step is a statement that changes Of. The error with the number Done means that it was run before.
+// step is one repeatable statement of a placement. Of names the object that it changes. Error number Done means that it has run before.
 type step struct {
 	Of   string `json:"of"`
 	SQL  string `json:"sql"`
 	Done uint16 `json:"done,omitempty"`
 }
 
-// rename is the statement that puts all tables in place.
+// rename returns the one RENAME TABLE that moves all tables into place.
 func (p *placement) rename() string {
 	var away, in []string
 	for _, m := range p.Moves {
@@ -63,7 +63,7 @@ func (p *placement) rename() string {
 	return fmt.Sprintf(renameSQL, strings.Join(append(away, in...), ", "))
 }
 
-// planner holds what planPlacement works with.
+// planner holds the state of planPlacement.
 type planner struct {
 	*placement
 	job  restore.Job
@@ -77,7 +77,7 @@ type planner struct {
 	given             map[ownedName]bool // names that the plan uses
 }
 
-// planPlacement decides how the job's tables get into a server that has live, or refuses.
+// planPlacement plans how the job's tables are moved into a server whose schema is live. It fails if they cannot be.
 func planPlacement(job restore.Job, part restore.Selection, live catalog, now time.Time) (*placement, error) {
 	p := planner{placement: &placement{Part: part, work: map[snapshot.TableID]snapshot.Table{}}, job: job, live: live,
 		restored: map[snapshot.TableID]definition{}, triggers: map[snapshot.TableID][]snapshot.Object{},
@@ -156,7 +156,7 @@ func (p *planner) read() (err error) {
 	return nil
 }
 
-// planMoves gives each table its work database, and each table that is in its way a new name.
+// planMoves assigns each table its work database, and a new name to each existing table that is replaced.
 func (p *planner) planMoves(now time.Time) {
 	work := map[string]string{}
 	for i, d := range p.job.Schema.Databases {
@@ -184,9 +184,9 @@ func (p *planner) planMoves(now time.Time) {
 	}
 }
 
-// findRenamed finds the tables that somebody has renamed to make room. RENAME TABLE takes along the triggers, the names of the
-// constraints and the children's keys, and by these such a table is known. A name that does not recall the old one may be meant to
-// stay, so that case needs Replace.
+// findRenamed finds the tables that an operator has renamed to make room for the restore. It recognizes them by their triggers, constraint
+// names and children's keys, which RENAME TABLE carries along. A new name that does not contain the old one may be meant to stay, so that
+// case needs Replace.
 func (p *planner) findRenamed() error {
 	if p.Part.Renames() {
 		return nil
@@ -259,8 +259,8 @@ func (p *planner) liveKey(k foreignKey) (found foreignKey, there bool) {
 	return found, there
 }
 
-// retire takes foreign keys and triggers from the tables that are replaced. Their keys would go on refusing or cascading changes
-// of the parents, and their names are needed.
+// retire plans to drop the foreign keys and triggers of the replaced tables. The keys would still restrict or cascade changes of
+// the parents, and the restored tables need the names.
 func (p *planner) retire() {
 	for _, id := range sortedIDs(p.keptAs) {
 		kept := p.keptAs[id]
@@ -304,7 +304,8 @@ func (p *planner) retire() {
 	}
 }
 
-// followed is the name of a constraint after RENAME TABLE: one that begins with the table's name and mark follows it.
+// followed returns a constraint's name after RENAME TABLE. MySQL renames one that begins with the table's name and mark, such
+// as "_ibfk_".
 func followed(name, mark string, from, to snapshot.TableID) string {
 	if rest, generated := strings.CutPrefix(name, from.Name+mark); generated {
 		return to.Name + mark + rest
@@ -362,7 +363,7 @@ func (p *planner) addKey(k foreignKey) {
 	}
 }
 
-// freeName returns name for a restored table to use, or one like it if another table has it and stays.
+// freeName returns name for a constraint or trigger of a restored table, with a number appended if another table keeps that name.
 func (p *planner) freeName(kind string, table snapshot.TableID, name string) string {
 	free := name
 	for n := 2; ; n++ {
@@ -401,8 +402,8 @@ func (p *planner) planWorkTable(t snapshot.Table, m move) {
 	p.work[id] = t
 }
 
-// planForeignKeys makes a restored table's own keys. A copy under another name gets none to tables in use: it would keep their
-// rows from being deleted, or lose its own with them.
+// planForeignKeys plans a restored table's own foreign keys. A copy under another name gets none to tables in use: they would block deletes
+// there, or cascade into the copy.
 func (p *planner) planForeignKeys(id snapshot.TableID) {
 	for _, k := range foreignKeys(id, p.restored[id]) {
 		k.Child = p.Part.Destination(id)
@@ -426,7 +427,7 @@ func (p *planner) planForeignKeys(id snapshot.TableID) {
 	}
 }
 
-// planTriggers makes a restored table's triggers. The copy of a single table gets none, for they would write to tables in use.
+// planTriggers plans a restored table's triggers. The copy of a single table gets none, because they would write to tables in use.
 func (p *planner) planTriggers(id snapshot.TableID) {
 	to := p.Part.Destination(id)
 	for _, o := range p.triggers[id] {
@@ -440,17 +441,18 @@ func (p *planner) planTriggers(id snapshot.TableID) {
 	}
 }
 
+// note adds a note to the plan. statement is SQL that the operator may run, or "".
 func (p *planner) note(text, statement string) {
 	p.Notes = append(p.Notes, snapshot.Note{Text: text, SQL: strings.ToValidUTF8(statement, "?")})
 }
 
-// lack notes that the server would refuse something, so that the restore will be incomplete.
+// lack notes an object that the server would refuse, so that the restore will be incomplete.
 func (p *planner) lack(what, why, statement string) {
 	p.Notes = append(p.Notes, snapshot.Note{Of: what, Differs: true, Text: what + " cannot be made: " + why,
 		SQL: strings.ToValidUTF8(statement, "?")})
 }
 
-// inDatabase is the SQL with which a person creates an object.
+// inDatabase returns USE and the object's CREATE statement, for an operator to run.
 func inDatabase(o snapshot.Object) string {
 	return "USE " + sqltext.Identifier(o.Database) + "; " + o.Create
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// A portion is the rows of one transaction on a server in use. Other commits wait while it is written to the binary log and
-// acknowledged, so it is small.
+// portionBytes and portionRows limit a batch: the rows of one transaction on a server in use. Other commits wait while it is written
+// to the binary log and acknowledged, so it is small.
 const (
 	portionBytes = 256 << 10
 	portionRows  = 2000
 )
 
-// inPortions gives rows to use, a portion at a time. A portion can be read more than once.
+// inPortions passes rows to use, one batch at a time. A batch can be read more than once.
 func inPortions(rows restore.Rows, use func(portion restore.Rows) error) error {
 	var held []byte
 	count := 0
@@ -49,7 +49,7 @@ func inPortions(rows restore.Rows, use func(portion restore.Rows) error) error {
 	return flush()
 }
 
-// putPortions inserts rows, or with replace replaces them.
+// putPortions inserts rows in small transactions. replace is "" or "REPLACE ".
 func (s *Server) putPortions(ctx context.Context, cn *sql.Conn, replace string, t snapshot.Table, rows restore.Rows) error {
 	return s.asComputed(ctx, cn, t, func() error {
 		return inPortions(rows, func(portion restore.Rows) error { return s.infile(ctx, cn, replace, quoteID(t.ID()), t, portion) })
@@ -78,8 +78,8 @@ func (s *Server) deletePortions(ctx context.Context, cn *sql.Conn, t snapshot.Ta
 	return execf(ctx, cn, dropKeysSQL, doomed)
 }
 
-// insertLines does what LOAD DATA would do with the rows' text, its fields and its SET clause, by one INSERT or REPLACE. LOAD DATA
-// LOCAL needs the setting local_infile, which is not ours to change on a server in use.
+// insertLines loads rows with one INSERT or REPLACE that has the effect of LOAD DATA with these fields and SET clause. LOAD DATA LOCAL
+// needs local_infile, which a restore must not change on a server in use.
 func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set string, f *feed) (
 	result sql.Result, given int64, err error) {
 	verb := "INSERT"
@@ -124,11 +124,11 @@ func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set 
 	return result, given, conn.WithoutValues(err)
 }
 
-// literalBytes is the longest field of a large row that is written into the statement.
+// literalBytes is the longest field of a large row that is sent as a literal. Longer ones are sent as parameters.
 const literalBytes = 256
 
-// execWithValues runs a prepared statement. Its values travel as they are, and in packets of their own if they are large. So
-// max_allowed_packet bounds each of them, and not their sum or their hexadecimal form.
+// execWithValues runs a prepared statement. The driver sends large values unencoded in their own packets, so max_allowed_packet limits each
+// value, not their sum or their hexadecimal form.
 func execWithValues(ctx context.Context, cn *sql.Conn, statement string, values [][]byte) (sql.Result, error) {
 	limit, err := one[int](ctx, cn, packetLimitSQL)
 	if err != nil {
@@ -149,7 +149,7 @@ func execWithValues(ctx context.Context, cn *sql.Conn, statement string, values 
 	return prepared.ExecContext(ctx, args...)
 }
 
-// valuePart is a piece of a row's list of values: a text, and after it the field of that number unless it is negative.
+// valuePart is a piece of the template for a row of VALUES: fixed text, then the field with that index unless it is negative.
 type valuePart struct {
 	before string
 	field  int

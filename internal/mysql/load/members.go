@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// statementFor returns the CREATE TABLE that the server shows as this definition of t.
+// statementFor returns the CREATE TABLE for t after which SHOW CREATE TABLE prints this definition.
 func (d definition) statementFor(t snapshot.Table) string {
 	d = d.inheriting()
 	d.items = slices.Clone(d.items)
@@ -22,7 +22,8 @@ func (d definition) statementFor(t snapshot.Table) string {
 	return d.String()
 }
 
-// withTrueMembers replaces the members of a column that its definition does not show, see snapshot.Members. Other items stay.
+// withTrueMembers corrects the ENUM or SET members in a column definition that SHOW CREATE TABLE prints inexactly (see snapshot.Members).
+// Other items are returned unchanged.
 func withTrueMembers(item string, t snapshot.Table) string {
 	tokens, _ := sqltext.Tokens(item, sqltext.Mode{})
 	if len(tokens) == 0 || tokens[0].Kind != sqltext.QuotedName {
@@ -41,9 +42,9 @@ func withTrueMembers(item string, t snapshot.Table) string {
 	return item
 }
 
-// withFittingDefault mends a column whose true members are not known. MySQL shows a default with four-byte characters exactly, in
-// hexadecimal, and refuses it if it is no member. The default gives its members back if each fits only one. Otherwise it loses
-// its characters too, for a guess would give rows the value of another member.
+// withFittingDefault repairs an ENUM or SET column whose exact members are unknown. MySQL prints a default with four-byte characters
+// exactly, in hexadecimal, and refuses it unless it is a member. If each value of the default matches only one member, that member is
+// recovered from it. Otherwise the default loses these characters too, because a guess would give rows another member's value.
 func withFittingDefault(item string, shown, rest []sqltext.Token, isSet bool) string {
 	at := slices.IndexFunc(rest, func(t sqltext.Token) bool { return t.Is("DEFAULT") })
 	if at < 0 || at+1 == len(rest) {
@@ -72,7 +73,7 @@ func withFittingDefault(item string, shown, rest []sqltext.Token, isSet bool) st
 	return mended
 }
 
-// asShown returns a member as SHOW CREATE TABLE prints it.
+// asShown returns an ENUM or SET member as SHOW CREATE TABLE prints it, with "?" for each four-byte character.
 func asShown(member string) string {
 	return sqltext.Member(strings.Map(func(r rune) rune {
 		if utf8.RuneLen(r) == utf8.UTFMax {

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// checkNativePassword says before the first row what becomes of the accounts with mysql_native_password.
+// checkNativePassword warns, before the first row is loaded, if accounts with mysql_native_password will be locked or need a server option.
 func (s *Server) checkNativePassword(ctx context.Context, cn *sql.Conn) error {
 	accounts := nativeAccounts(s.job.Schema)
 	if len(accounts) == 0 {
@@ -34,8 +34,8 @@ func (s *Server) checkNativePassword(ctx context.Context, cn *sql.Conn) error {
 	return err
 }
 
-// checkNativePassword writes what Server.checkNativePassword says, and stops a load at which the binary log would fail. logged are
-// the accounts to which that gives the plugin.
+// checkNativePassword writes the warning of Server.checkNativePassword, and a check that stops the load if the binary log would fail.
+// logged are the accounts to which the binary log gives that plugin.
 func (w *scriptWriter) checkNativePassword(logged []string) {
 	accounts := nativeAccounts(w.job.Schema)
 	for _, support := range []variables.NativeSupport{variables.NativeDisabled, variables.NativeRemoved} {
@@ -48,6 +48,7 @@ func (w *scriptWriter) checkNativePassword(logged []string) {
 	}
 }
 
+// nativeAccounts returns the accounts that use mysql_native_password.
 func nativeAccounts(schema snapshot.Schema) (accounts []string) {
 	for _, a := range schema.Accounts {
 		accounts = append(accounts, variables.NativeAccounts(a.Create)...)
@@ -55,6 +56,7 @@ func nativeAccounts(schema snapshot.Schema) (accounts []string) {
 	return accounts
 }
 
+// lockedNativeText returns the warning that accounts with mysql_native_password are restored locked.
 func lockedNativeText(accounts []string, support variables.NativeSupport) string {
 	return fmt.Sprintf("accounts with %s are locked here and need new passwords: %s. To keep their passwords, stop now; %s",
 		variables.NativePassword, variables.AccountsText(accounts), support.Remedy())

@@ -17,9 +17,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// createObjects makes routines first, for views use functions; then views, triggers
-// and events. What cannot be made is noted: it may have been broken where it comes
-// from, and must not keep the rest from coming back.
+// createObjects creates routines first, because views use functions, then views, triggers and events. One that fails only gets a note: it
+// may have been broken at the source, and must not stop the restore.
 func (s *Server) createObjects(ctx context.Context, cn *sql.Conn) (err error) {
 	former, err := s.formerDefiners(ctx, cn)
 	if err != nil {
@@ -47,6 +46,7 @@ func (s *Server) createObjects(ctx context.Context, cn *sql.Conn) (err error) {
 	return nil
 }
 
+// createEach creates the objects in order, and adds a note for each that the server refuses.
 func (s *Server) createEach(ctx context.Context, cn *sql.Conn, objects []snapshot.Object) error {
 	for _, o := range objects {
 		made := s.createObject(ctx, cn, o)
@@ -61,8 +61,8 @@ func (s *Server) leaveObject(o snapshot.Object, err error, stale bool) error {
 	return s.leaveStale(o.Kind+" "+o.Database+"."+o.Name, "USE "+sqltext.Identifier(o.Database)+"; "+awake(o), err, stale)
 }
 
-// createViews makes views until no more can be made: each round makes those whose
-// tables and views are there.
+// createViews creates views in rounds, because views may depend on each other. Those that never succeed are tried with stub tables, or
+// noted.
 func (s *Server) createViews(ctx context.Context, cn *sql.Conn, views []snapshot.Object) error {
 	for len(views) > 0 {
 		var waiting []snapshot.Object
@@ -93,8 +93,7 @@ func (s *Server) createViews(ctx context.Context, cn *sql.Conn, views []snapshot
 	return nil
 }
 
-// createObject makes an object in a session like that of its maker, whose settings
-// are part of what it means.
+// createObject creates a view or stored program under the session settings that it was first created with, because they affect its meaning.
 func (s *Server) createObject(ctx context.Context, cn *sql.Conn, o snapshot.Object) error {
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(o.Database)); err != nil {
 		return err
@@ -121,7 +120,8 @@ func (s *Server) createObject(ctx context.Context, cn *sql.Conn, o snapshot.Obje
 	return made
 }
 
-// makerSession is the statement that gives a session the settings of an object's maker, and sets its clock unless now is zero.
+// makerSession returns the SET statement for the session settings that an object was created with. It also sets the session's timestamp,
+// unless now is zero.
 func makerSession(o snapshot.Object, now time.Time) string {
 	timestamp := "DEFAULT"
 	if !now.IsZero() {
@@ -131,9 +131,8 @@ func makerSession(o snapshot.Object, now time.Time) string {
 		cmp.Or(o.TimeZone, "+00:00"), timestamp)
 }
 
-// awake is the statement of an object; that of an event that sleeps only because it
-// came by replication has it as it is at the master, or asleep where that is not known.
-// On a server that is closed no event runs.
+// awake returns an object's CREATE statement. An event that is only disabled on the replica gets its status at the master, if that is
+// known. No event runs while the server is read-only.
 func awake(o snapshot.Object) string {
 	status := " ENABLE"
 	switch {
@@ -150,8 +149,8 @@ func awake(o snapshot.Object) string {
 	return o.Create
 }
 
-// collate gives the database the collation that it had when the object was made, for
-// that is remembered with it, and returns the statement that undoes it.
+// collate sets the database's collation to the one it had when the object was created, because MySQL stores that with the
+// object. It returns the statement that undoes this.
 func collate(ctx context.Context, cn *sql.Conn, o snapshot.Object) (undo string, err error) {
 	if o.DatabaseCollation == "" {
 		return "", nil
@@ -174,12 +173,11 @@ func collate(ctx context.Context, cn *sql.Conn, o snapshot.Object) (undo string,
 	return undo, exec(ctx, cn, do)
 }
 
-// definer finds the account that an object belongs to.
+// definer matches the DEFINER of a CREATE statement.
 var definer = regexp.MustCompile("^CREATE (?:ALGORITHM=\\w+ )?DEFINER=`((?:[^`]|``)*)`@`((?:[^`]|``)*)` ")
 
-// formerDefiners are accounts that objects are of and that neither the snapshot nor the
-// server has. A view on a view of one is only made while it is there, with what it could
-// read. An account of the server's own is never among them: they are dropped afterwards.
+// formerDefiners returns the definers that exist neither in the snapshot nor on the server. A view on such a definer's view can only be
+// created while that account exists with read access. The caller drops them afterwards, so no account of the server's own is returned.
 func (s *Server) formerDefiners(ctx context.Context, cn *sql.Conn) (names []string, err error) {
 	for _, o := range s.job.Schema.Objects {
 		m := definer.FindStringSubmatch(o.Create)
@@ -200,9 +198,8 @@ func (s *Server) formerDefiners(ctx context.Context, cn *sql.Conn) (names []stri
 	return names, nil
 }
 
-// SleepingEvents notes which events of a restored server do not run when it is opened,
-// because they came by replication: those of a snapshot that does not know what they are
-// at the master, and those that were made or altered after it.
+// SleepingEvents returns a note on the events of a restored server that stay disabled because they were replicated. These are events whose
+// status at the master the snapshot does not know, and those created or altered after it.
 func SleepingEvents(ctx context.Context, cfg mysql.Config) (notes []snapshot.Note, err error) {
 	err = plainSession(ctx, cfg, Options{}, func(_ *Server, cn *sql.Conn) (err error) {
 		notes, err = sleepingEvents(ctx, cn)

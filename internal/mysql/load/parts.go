@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// made are the kinds of parts that are made here, for tables and accounts need them.
-// Others, such as a thread pool or a password policy, are for the server's owner.
+// made are the kinds of snapshot.Part that a restore creates, because tables and accounts need them. Others, such as a thread
+// pool or a password policy, are left to the operator.
 var made = []string{"authentication plugin", "ftparser plugin", "library function", "server", "spatial reference system"}
 
 var (
@@ -23,7 +23,7 @@ var (
 	serverPassword = regexp.MustCompile(`PASSWORD '(?:[^'\\]|''|\\.)*'`)
 )
 
-// makeParts makes what accounts and tables need, before there are any.
+// makeParts creates the plugins, loadable functions, federated servers and spatial reference systems that accounts and tables need.
 func (s *Server) makeParts(ctx context.Context, cn *sql.Conn) error {
 	there, err := conn.Column[string](ctx, cn, partsSQL)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Settle gives a server that was made from a physical base the settings of its source: the files hold none. The notes name the
-// settings that the server did not get.
+// Settle persists the source's settings on a server that was restored from a physical backup, whose files hold none. The notes name
+// the settings that the server did not get.
 func Settle(ctx context.Context, cfg mysql.Config, schema snapshot.Schema) ([]snapshot.Note, error) {
 	return settleWith(ctx, cfg, schema, Options{Settle: true})
 }
@@ -19,6 +19,7 @@ func CompareSettings(ctx context.Context, cfg mysql.Config, schema snapshot.Sche
 	return settleWith(ctx, cfg, schema, Options{})
 }
 
+// settleWith runs Server.settle on a new session with these options.
 func settleWith(ctx context.Context, cfg mysql.Config, schema snapshot.Schema, opts Options) (notes []snapshot.Note, err error) {
 	err = plainSession(ctx, cfg, opts, func(s *Server, cn *sql.Conn) error {
 		s.job.Schema = schema

@@ -10,15 +10,15 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// places say where a table or partition is kept: a general tablespace, a directory.
+// tablespace and directory match the clauses that say where a table or partition is stored.
 var (
 	tablespace = regexp.MustCompile("(?: /\\*!50100)? TABLESPACE ?=? ?(`(?:[^`]|``)+`)(?: \\*/)?")
 	directory  = regexp.MustCompile(` (?:DATA|INDEX) DIRECTORY ?= ?'(?:[^']|'')*'`)
 	fileName   = regexp.MustCompile("^`[A-Za-z0-9_-]+`$")
 )
 
-// createTable makes a table where it was. Where that cannot be, it is made in the
-// server's usual place: constrain notes it.
+// createTable creates a table in its original tablespace or directory, or else in the server's default location. finishTable notes
+// the latter.
 func (s *Server) createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys bool) error {
 	t.Create = s.plain(t.Create)
 	err := createTable(ctx, cn, t, deferKeys, s.job.Single)
@@ -42,7 +42,7 @@ func (s *Server) createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table
 	return err
 }
 
-// placeless is the table without a place of its own.
+// placeless returns the table without its TABLESPACE and DIRECTORY clauses.
 func placeless(t snapshot.Table) snapshot.Table {
 	d, err := parseDefinition(t.Create)
 	if err != nil {

@@ -29,8 +29,8 @@ func (s *Server) Load(ctx context.Context, t snapshot.Table, piece string, rows 
 	})
 }
 
-// Apply implements restore.Target. The rows whose keys go are found through a
-// temporary table of the same types, so that the server compares like with like.
+// Apply implements restore.Target. It loads the keys to delete into a temporary table with the same column types, so that the join compares
+// them exactly.
 func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, deletes, upserts restore.Rows) error {
 	if len(t.Key) == 0 {
 		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
@@ -71,7 +71,7 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 	})
 }
 
-// inPiece runs do and remembers the piece, in one transaction.
+// inPiece runs do and records the piece as loaded, in one transaction.
 func (s *Server) inPiece(ctx context.Context, cn *sql.Conn, t snapshot.Table, piece string, do func() error) error {
 	if err := exec(ctx, cn, "START TRANSACTION"); err != nil {
 		return err
@@ -100,12 +100,11 @@ func (s *Server) Count(ctx context.Context, id snapshot.TableID) (rows int64, er
 	return rows, err
 }
 
-// feeds tells the driver's readers from one another.
+// feeds numbers the LOAD DATA readers, so that each has a unique name in the driver.
 var feeds atomic.Int64
 
-// infile puts rows into a table. Those whose documents hold numbers that text alone
-// would change are held back, no more than a piece of them, and go in afterwards, in
-// as many goes as there are kinds of them.
+// infile loads rows into a table. Rows whose JSON values need casts are held in memory, one piece at most, and loaded afterwards
+// with one statement for each oddKind.
 func (s *Server) infile(ctx context.Context, cn *sql.Conn, replace, table string, t snapshot.Table, rows restore.Rows) error {
 	hasJSON := false
 	for _, c := range t.Columns {
@@ -154,9 +153,8 @@ func (s *Server) infile(ctx context.Context, cn *sql.Conn, replace, table string
 	return err
 }
 
-// infileAlike puts rows with the same odd numbers into a table, and fails if the
-// server did not take each of them as it is: with LOCAL it leaves out and changes what
-// it does not like, and warns.
+// infileAlike loads rows that need the same JSON casts. It fails unless the server stored each row unchanged, because LOAD DATA LOCAL only
+// warns when it skips or changes one.
 func (s *Server) infileAlike(ctx context.Context, cn *sql.Conn, replace, table string, t snapshot.Table, odds oddKind,
 	rows restore.Rows) error {
 	f := newFeed(t, rows)
@@ -196,8 +194,7 @@ func loadLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set st
 	return result, f.stop(), conn.WithoutValues(err)
 }
 
-// fieldList names the columns, and gives those that are not taken from the text as
-// it is: numbers of ENUM and SET values, which could be mistaken for the values'
+// fieldList returns the column list and SET clause of LOAD DATA. SET converts ENUM and SET numbers, which could be mistaken for member
 // names, and JSON, which must not be binary.
 func fieldList(t snapshot.Table, odds oddKind) (fields, set string) {
 	if len(t.Columns) == 0 {
@@ -230,6 +227,7 @@ func fieldList(t snapshot.Table, odds oddKind) (fields, set string) {
 	return strings.Join(names, ", "), set
 }
 
+// warning is a row of SHOW WARNINGS.
 type warning struct {
 	number int
 	text   string
@@ -242,6 +240,7 @@ func readWarnings(ctx context.Context, cn *sql.Conn) (all []warning, err error) 
 	return all, err
 }
 
+// warningTexts returns the first three warnings, without row values.
 func warningTexts(all []warning) (texts []string) {
 	for _, w := range all[:min(len(all), 3)] {
 		texts = append(texts, sqltext.ErrorWithoutValues(w.number, w.text))
@@ -268,8 +267,8 @@ func evaluates(t snapshot.Table) bool {
 		func(sign string) bool { return indexUnquoted(t.Create, sign) >= 0 })
 }
 
-// firstMatter is the first warning that says that a value was changed. An expression that warns, such as
-// CAST('12b' AS UNSIGNED), changes none: it warned at the source too.
+// firstMatter returns the first warning that means a value was changed, or "". It ignores warnings of expressions, such as CAST('12b'
+// AS UNSIGNED): they change no value, and occurred at the source too.
 func firstMatter(t snapshot.Table, warnings []warning) string {
 	kinds, expressions := map[string]snapshot.Column{}, len(warnings) > 0 && evaluates(t)
 	for _, c := range t.Columns {

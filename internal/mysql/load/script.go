@@ -28,7 +28,7 @@ type Script struct {
 	NativeAccounts []string
 }
 
-// WriteBegin writes the part that refuses an unfit server, and prepares a fit one.
+// WriteBegin writes the first part, which checks that the server can take the load and prepares it.
 func (s Script) WriteBegin(to io.Writer) error {
 	w := s.newWriter(to, "Prepares the server")
 	w.expect(noExportSQL, "it holds an unfinished load. Drop what was loaded and the database "+scriptDatabase+"; then restart the server")
@@ -78,7 +78,8 @@ func (s Script) WriteBegin(to io.Writer) error {
 	return w.Flush()
 }
 
-// WriteSnapshot writes the part that makes the databases and all in them, and the accounts. rowsOf is called for each table.
+// WriteSnapshot writes the second part, which creates the databases, their contents and the accounts. rowsOf is called for each
+// table.
 func (s Script) WriteSnapshot(to io.Writer, rowsOf func(snapshot.TableID) restore.TableRows) error {
 	w := s.newWriter(to, "Loads the snapshot")
 	w.expect("NOT "+noExportSQL, "the first part of the export has not been loaded")
@@ -119,7 +120,7 @@ func (s Script) WriteSnapshot(to io.Writer, rowsOf func(snapshot.TableID) restor
 	return w.Flush()
 }
 
-// WriteEnd writes the part that checks that all was loaded, and takes back what the first part did.
+// WriteEnd writes the last part, which checks that the load is complete and undoes the first part's changes.
 func (s Script) WriteEnd(to io.Writer) error {
 	w := s.newWriter(to, "Checks the load and ends it")
 	w.expect(isLoadedSQL, "the snapshot was not loaded to its end")
@@ -160,12 +161,12 @@ func (s Script) newWriter(to io.Writer, purpose string) *scriptWriter {
 	return w
 }
 
-// comment writes a line for people. The caller quotes names with %q, so that none ends the line.
+// comment writes an SQL comment. The caller quotes names with %q, so that none ends the line.
 func (w *scriptWriter) comment(text string) { fmt.Fprintf(w, "\n-- %s\n", text) }
 
 func (w *scriptWriter) statement(sql string) { fmt.Fprintf(w, "%s;\n", sql) }
 
-// compound writes a statement that may have semicolons in it, or end with a comment.
+// compound writes a statement between DELIMITER lines, so that it may contain semicolons or end with a comment.
 func (w *scriptWriter) compound(sql string) {
 	delimiter := ";;"
 	for strings.Contains(sql, delimiter) {
@@ -174,19 +175,20 @@ func (w *scriptWriter) compound(sql string) {
 	fmt.Fprintf(w, "DELIMITER %s\n%s\n%s\nDELIMITER ;\n", delimiter, sql, delimiter)
 }
 
-// expect stops the client unless a condition holds. Outside of a routine, only a bad value makes an error with a text of ours.
+// expect writes a check that stops the mysql client unless condition holds. It sets an invalid sql_mode, because outside a routine only a
+// bad value raises an error with our own text.
 func (w *scriptWriter) expect(condition, otherwise string) {
 	message := "STOP: this server cannot go on: " + strings.ReplaceAll(otherwise, ",", " ") // a comma would end it
 	w.statement(fmt.Sprintf("SET sql_mode = IF(%s, @@sql_mode, %s)", condition, sqltext.Line(message)))
 }
 
-// noteIf has the client print a note if a condition holds.
+// noteIf writes a SELECT that prints text if condition holds.
 func (w *scriptWriter) noteIf(condition, text string) {
 	w.statement("SELECT " + sqltext.Line(text) + " AS note WHERE " + condition)
 }
 
-// attempt runs a statement that the server may refuse for reasons of its own. The client then prints a note that names
-// what, unless that is empty, and goes on.
+// attempt writes a statement that is allowed to fail. The mysql client then prints a note that names what, unless that is empty, and
+// continues.
 func (w *scriptWriter) attempt(what, sql string) { w.statement(attemptOf(what, textLiteral(sql))) }
 
 // attemptIf is attempt under a condition.
@@ -194,6 +196,7 @@ func (w *scriptWriter) attemptIf(condition, what, sql string) {
 	w.statement(attemptOf(what, "IF("+condition+", "+textLiteral(sql)+", NULL)"))
 }
 
+// attemptOf returns the CALL that runs the SQL in expression and turns a failure into a note.
 func attemptOf(what, expression string) string {
 	return fmt.Sprintf(attemptSQL, attemptProcedure, sqltext.Line(what), expression)
 }
@@ -202,7 +205,8 @@ func (w *scriptWriter) makeAttempt(procedure string) {
 	w.compound(fmt.Sprintf(makeAttemptSQL, procedure, strings.ReplaceAll(strings.Trim(fmt.Sprint(serverWide), "[]"), " ", ", ")))
 }
 
-// stopgap makes something that is missing, until removeStopgaps. What the server has already is neither changed nor removed.
+// stopgap writes SQL that creates a missing object until removeStopgaps. If the condition there holds, the existing object is neither
+// changed nor removed.
 func (w *scriptWriter) stopgap(there, remove string, create ...string) {
 	w.stopgaps++
 	missing := fmt.Sprintf("@missing%d", w.stopgaps)
@@ -213,7 +217,7 @@ func (w *scriptWriter) stopgap(there, remove string, create ...string) {
 	w.undo = append(w.undo, attemptOf("", "IF("+missing+", "+textLiteral(remove)+", NULL)"))
 }
 
-// stopgapTable makes a table with these quoted columns for a view or a grant that outlived it.
+// stopgapTable writes a stub with these quoted columns for a dropped table that a view or grant still names.
 func (w *scriptWriter) stopgapTable(id snapshot.TableID, columns []string) {
 	database := sqltext.Identifier(id.Database)
 	w.stopgap(fmt.Sprintf(databaseThereSQL, sqltext.Line(id.Database)), "DROP DATABASE "+database, "CREATE DATABASE "+database)
@@ -227,7 +231,7 @@ func (w *scriptWriter) removeStopgaps() {
 	w.undo = nil
 }
 
-// compareSettings has the client print a note on each of these settings that differs from the source's.
+// compareSettings writes queries that print a note for each of these settings that differs from the source's.
 func (w *scriptWriter) compareSettings(names []string) {
 	for _, name := range names {
 		if want, known := w.job.Schema.Settings[name]; known {
@@ -249,7 +253,7 @@ func bind(sql string, values ...string) string {
 	return strings.Join(parts, "")
 }
 
-// textLiteral is a string that people can read if it is UTF-8, and exact in any case.
+// textLiteral returns an exact SQL literal: a readable string for valid UTF-8, and hexadecimal otherwise.
 func textLiteral(text string) string {
 	if utf8.ValidString(text) {
 		return sqltext.Line(text)

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// accounts writes the accounts without their privileges. One that the server has is altered. That of the session is altered
-// by the last part, so that all parts log in with the same password. One that cannot be made is there, and locked.
+// accounts writes the accounts without their privileges. An existing account is altered, and one that the server refuses is created
+// locked. The session's own account is altered in the last part, so that all parts log in with the same password.
 func (w *scriptWriter) accounts() error {
 	second := false
 	for _, a := range w.job.Schema.Accounts {
@@ -38,7 +38,7 @@ func (w *scriptWriter) accounts() error {
 	return nil
 }
 
-// otherAccounts has the client print the notes of Server.others.
+// otherAccounts writes a query that prints the accounts which the server has and the snapshot lacks.
 func (w *scriptWriter) otherAccounts() {
 	if len(w.job.Schema.Accounts) == 0 {
 		return

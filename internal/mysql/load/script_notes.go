@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Notes says what a load of the script needs, or leaves other than it was, as far as that is known without the server. The client
-// prints the rest.
+// Notes returns what the script needs from the server and what it does not restore, as far as that is known without the server. The mysql
+// client prints the rest during the load.
 func (s Script) Notes() (notes []snapshot.Note) {
 	accounts := slices.Concat(nativeAccounts(s.Job.Schema), s.NativeAccounts)
 	if slices.Sort(accounts); len(accounts) > 0 {
@@ -37,7 +37,7 @@ func (s Script) Notes() (notes []snapshot.Note) {
 	return notes
 }
 
-// staysAsleep reports whether an event is created as one that came by replication, see awake.
+// staysAsleep reports whether an event is restored as DISABLE ON REPLICA, because its status at the master is unknown.
 func staysAsleep(o snapshot.Object) bool { return o.Asleep && o.AtMaster == snapshot.EventUnknown }
 
 // losesPlace reports whether a table has a directory, or a tablespace that it cannot keep.
@@ -68,7 +68,7 @@ func (w *scriptWriter) checkKeyring() {
 	}
 }
 
-// zoneNote has the client print the note of Server.zoneNotes.
+// zoneNote writes a query that prints a note if stored generated columns were not computed in the source's time zone.
 func (w *scriptWriter) zoneNote() {
 	settings := w.job.Schema.Settings
 	zone := settings["time_zone"]

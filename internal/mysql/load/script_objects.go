@@ -12,7 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// parts writes what makeParts makes, and a note on the other parts that the server lacks.
+// parts writes the plugins and other server-wide objects that makeParts would create, and a note for each other one that the
+// server lacks.
 func (w *scriptWriter) parts() {
 	for _, p := range w.job.Schema.Parts {
 		missing := "NOT (" + fmt.Sprintf(partThereSQL, sqltext.Line(p.Name)) + ")"
@@ -78,7 +79,7 @@ func (w *scriptWriter) objects() {
 	}
 }
 
-// object writes a routine, trigger or event with the settings of its maker's session, as createObject has them.
+// object writes a routine, trigger or event under the session settings that it was created with.
 func (w *scriptWriter) object(o snapshot.Object) {
 	w.comment(fmt.Sprintf("The %s %q", o.Kind, o.Database+"."+o.Name))
 	database := sqltext.Identifier(o.Database)
@@ -111,7 +112,7 @@ func (w *scriptWriter) otherDefaults(o snapshot.Object) string {
 	return ""
 }
 
-// views writes each view after those that it reads. A view may be broken at the source, so each is an attempt.
+// views writes each view after those that it reads. A view may be broken at the source, so each is allowed to fail.
 func (w *scriptWriter) views(views []snapshot.Object) {
 	known := map[snapshot.TableID]bool{}
 	for _, t := range w.job.Schema.Tables {

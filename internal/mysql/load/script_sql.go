@@ -2,7 +2,7 @@ package load
 
 // This file has the statements that only a Script sends.
 
-// scriptDatabase holds what the parts of a script share. It is there for as long as a load is unfinished.
+// scriptDatabase is the database for the state that the parts of a Script share. It exists until the load is finished.
 const scriptDatabase = "failoverd_export"
 
 // scriptGlobals are set for every load, and replayGlobals for the session that applies the binary log: they would refuse or

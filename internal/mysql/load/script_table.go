@@ -49,8 +49,8 @@ func (w *scriptWriter) table(t snapshot.Table, rows restore.TableRows) error {
 	return nil
 }
 
-// place creates the general tablespace that a clause names, and returns the clause if the table can keep it. A server that
-// holds other data may have the tablespace or not, so a part goes to the usual place.
+// place writes CREATE TABLESPACE for the general tablespace in clause, and returns the clause if the table can keep it. A partial
+// restore uses the default location, because its server may or may not have the tablespace.
 func (w *scriptWriter) place(clause string) string {
 	name := tablespace.FindStringSubmatch(clause)[1]
 	switch {
@@ -63,13 +63,14 @@ func (w *scriptWriter) place(clause string) string {
 	return clause
 }
 
+// keepsTablespace reports whether an exported table can stay in this tablespace. single says that the export is partial.
 func keepsTablespace(name string, single bool) bool {
 	return builtInTablespace(name) || !single && fileName.MatchString(name)
 }
 
 func builtInTablespace(name string) bool { return strings.HasPrefix(name, "`innodb_") }
 
-// sourceZone is an expression for the time zone that Server.zone finds.
+// sourceZone returns an SQL expression for the source's time zone, which gives UTC on a server that does not know that zone.
 func (w *scriptWriter) sourceZone() string {
 	switch settings := w.job.Schema.Settings; settings["time_zone"] {
 	case "":
@@ -81,7 +82,7 @@ func (w *scriptWriter) sourceZone() string {
 	}
 }
 
-// deltas finds the rows that go through a temporary table, as Server.Apply does.
+// deltas writes a table's incremental changes. It deletes rows through a temporary table of keys, as Server.Apply does.
 func (w *scriptWriter) deltas(t snapshot.Table, rows restore.TableRows) error {
 	if len(t.Key) == 0 {
 		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
@@ -140,7 +141,7 @@ func (w *scriptWriter) insert(verb, table string, t snapshot.Table, rows restore
 	return err
 }
 
-// appendValues appends a row as INSERT has it.
+// appendValues appends a row as a parenthesized list of SQL literals.
 func (x *text) appendValues(dst, row []byte) (_ []byte, err error) {
 	if x.fields, err = snapshot.SplitRow(row, x.wires, x.fields); err != nil {
 		return dst, err
@@ -157,8 +158,8 @@ func (x *text) appendValues(dst, row []byte) (_ []byte, err error) {
 	return append(dst, ')'), nil
 }
 
-// appendLiteral writes numbers and times as appendField does. A string that is not plainly text is written as bytes, which
-// the server takes as they are.
+// appendLiteral appends a value as an SQL literal. A string that may not be valid utf8mb4 text is written in hexadecimal, which the server
+// does not convert.
 func (x *text) appendLiteral(dst []byte, c snapshot.Column, v []byte) (_ []byte, err error) {
 	switch {
 	case v == nil:

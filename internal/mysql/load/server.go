@@ -22,7 +22,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// Options say how a server is loaded.
+// Options configure how a snapshot is loaded into a server.
 type Options struct {
 	// Workers is how many sessions put rows in at once.
 	Workers int
@@ -41,7 +41,7 @@ type Options struct {
 	Tell func(snapshot.Note)
 }
 
-// Server is a server that a snapshot is put into: a restore.Target.
+// Server is a restore.Target that loads a snapshot into an empty MySQL server.
 type Server struct {
 	cfg  mysql.Config
 	opts Options
@@ -63,7 +63,7 @@ type Server struct {
 
 var _ restore.Target = (*Server)(nil)
 
-// New prepares a server, which is first connected to by Begin. Only Addr, Account and TLS of cfg count.
+// New returns a Server without connecting; Begin connects. It uses only Addr, Account and TLS of cfg.
 func New(cfg mysql.Config, opts Options) (*Server, error) {
 	if _, _, err := net.SplitHostPort(cfg.Addr); err != nil {
 		return nil, fmt.Errorf("server address %q is not host:port", cfg.Addr)
@@ -75,7 +75,7 @@ func New(cfg mysql.Config, opts Options) (*Server, error) {
 	return &Server{cfg: cfg, opts: opts}, nil
 }
 
-// open opens sessions with these settings, over those of every session of failoverd.
+// open returns a connection pool whose sessions have these settings, in addition to failoverd's defaults.
 func (s *Server) open(settings map[string]string) (*sql.DB, error) {
 	d := s.cfg.Login().UnlimitedConfig(10 * time.Second)
 	maps.Copy(d.Params, settings)
@@ -101,8 +101,7 @@ func packetLimitFrom(plain *driver.Config) func(context.Context, *driver.Config)
 	}
 }
 
-// connect opens the sessions that the job is done with. Of a single table's restore
-// the server's binary log holds everything, as of any other client.
+// connect opens the connection pool for the job. Only a partial restore writes to the binary log, like any other client.
 func (s *Server) connect(ctx context.Context) error {
 	plain, err := s.open(nil)
 	if err != nil {
@@ -129,8 +128,7 @@ func (s *Server) connect(ctx context.Context) error {
 	return err
 }
 
-// Close implements restore.Target: it puts the settings of an unfinished server
-// back, and closes it.
+// Close implements restore.Target. After an unfinished restore, it restores the global variables and turns super_read_only on.
 func (s *Server) Close() error {
 	if s.db == nil {
 		return nil
@@ -146,8 +144,8 @@ func (s *Server) Close() error {
 	return errors.Join(err, s.db.Close())
 }
 
-// session runs do on a session of its own. One that failed is not used again: half a
-// transaction, or settings that were changed, must not meet the next user.
+// session runs do on its own connection. After an error the connection is discarded, so that the next user gets no open transaction or
+// changed setting.
 func (s *Server) session(ctx context.Context, do func(cn *sql.Conn) error) error {
 	cn, err := s.db.Conn(ctx)
 	if err != nil {
@@ -161,7 +159,7 @@ func (s *Server) session(ctx context.Context, do func(cn *sql.Conn) error) error
 	return nil
 }
 
-// namedSession is session that names the server in an error.
+// namedSession is withSession that adds the server's address to an error.
 func (s *Server) namedSession(ctx context.Context, do func(cn *sql.Conn) error) error {
 	if err := s.session(ctx, do); err != nil {
 		return fmt.Errorf("server %s: %w", s.cfg.Addr, err)

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// checkFixed looks at what only the start of a server can set, before anything is changed. It refuses a server that
-// cannot hold the snapshot, and warns of what makes the result differ.
+// checkFixed checks the settings that only a server restart can change, before anything is modified. It refuses a server that
+// cannot hold the snapshot, and warns of settings that make the result differ.
 func (s *Server) checkFixed(ctx context.Context, cn *sql.Conn) error {
 	here, err := variables.Globals(ctx, cn)
 	if err != nil {
@@ -47,11 +47,12 @@ func (s *Server) checkFixed(ctx context.Context, cn *sql.Conn) error {
 	return s.checkKeyring(ctx, cn)
 }
 
+// contains returns a test for tables whose CREATE TABLE contains text outside quotes.
 func contains(text string) func(snapshot.Table) bool {
 	return func(t snapshot.Table) bool { return indexUnquoted(t.Create, text) >= 0 }
 }
 
-// useStopwords builds InnoDB's full-text keys again, with the source's own stop words. Their table had no rows before.
+// useStopwords rebuilds InnoDB's FULLTEXT indexes with the source's own stopword table, which was empty when they were first built.
 func (s *Server) useStopwords(ctx context.Context, cn *sql.Conn) error {
 	table := s.job.Schema.Settings[variables.StopwordTable]
 	if table == "" {
@@ -71,8 +72,7 @@ func (s *Server) useStopwords(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// settle makes the settings those of the source if the server is there for this
-// restore, and notes which of them still differ.
+// settle persists the source's settings if Options.Settle is set, and adds a note for each that still differs.
 func (s *Server) settle(ctx context.Context, cn *sql.Conn) error {
 	here, err := variables.Globals(ctx, cn)
 	if err != nil {

@@ -6,10 +6,9 @@ import "github.com/failoverd/failoverd/internal/snapshot/binlog"
 // PRIVILEGES on *.* and PROXY on ''@'', both with GRANT OPTION, as root has, because a snapshot may contain any object
 // and any grant.
 
-// sessionSettings are in force in every session, where the server knows the variable:
-// rows and statements must mean what they meant where they come from, whatever the
-// target's own settings are. ALLOW_INVALID_DATES and NO_AUTO_VALUE_ON_ZERO let in
-// what another session's mode once let in. Package variables has more.
+// sessionSettings are set in every session whose server knows the variable. They make rows and statements mean what they meant at the
+// source, whatever the target's settings are. ALLOW_INVALID_DATES and NO_AUTO_VALUE_ON_ZERO accept values that another sql_mode once
+// accepted. Package variables has more.
 var sessionSettings = map[string]string{
 	"sql_mode":              "'" + sqlMode + "'",
 	"time_zone":             "'+00:00'",
@@ -90,7 +89,7 @@ const (
 	dropStateSQL = `DROP DATABASE IF EXISTS ` + stateDatabase
 )
 
-// The table job is made last: without its row nothing of an earlier try counts.
+// makeStateSQL creates the tables for a restore's progress. The table job comes last: without its row, no earlier progress counts.
 var makeStateSQL = []string{
 	dropStateSQL,
 	`CREATE DATABASE ` + stateDatabase + ` CHARACTER SET utf8mb4 COLLATE utf8mb4_bin`,
@@ -142,8 +141,8 @@ const (
 	dropSQL = "DROP %s IF EXISTS %s"
 )
 
-// sleepingEventsSQL makes the statements that wake the events that came by replication.
-// Without the clause the account would become their definer.
+// sleepingEventsSQL generates an ALTER EVENT … ENABLE for each event that is disabled because it was replicated. Without the DEFINER
+// clause, the current account would become the definer.
 const sleepingEventsSQL = "SELECT CONCAT('ALTER DEFINER = `', REPLACE(REGEXP_REPLACE(DEFINER, '@[^@]*$', ''), '`', '``'), '`@`', " +
 	"SUBSTRING_INDEX(DEFINER, '@', -1)," +
 	" '` EVENT `', REPLACE(EVENT_SCHEMA, '`', '``'), '`.`', REPLACE(EVENT_NAME, '`', '``'), '` ENABLE')" +

@@ -31,9 +31,9 @@ const (
 	allToRootSQL  = "GRANT ALL ON *.* TO %s WITH GRANT OPTION"
 )
 
-// MakeStandIns creates the definers that a server lacks because it was restored without accounts, so that its views, routines and
-// triggers work. coming are those that a replay will need, as user@host. They are locked, may read everything, and may change all
-// databases but the system's. The note names them.
+// MakeStandIns creates placeholder accounts for the definers that a server restored without accounts lacks, so that its views, routines
+// and triggers work. coming are those that a replay will need, as user@host. The accounts are locked, may read everything, and may change
+// all but the system databases. The note names them.
 func MakeStandIns(ctx context.Context, cfg mysql.Config, coming ...string) (notes []snapshot.Note, err error) {
 	err = unlogged(ctx, cfg, func(cn *sql.Conn) error {
 		all, err := makeStandIns(ctx, cn, coming)
@@ -46,7 +46,7 @@ func MakeStandIns(ctx context.Context, cfg mysql.Config, coming ...string) (note
 	return notes, err
 }
 
-// makeStandIns returns all stand-ins, the earlier ones too.
+// makeStandIns creates the missing definers and returns all placeholder accounts, including earlier ones.
 func makeStandIns(ctx context.Context, cn *sql.Conn, coming []string) (all []string, err error) {
 	missing, err := conn.Column[string](ctx, cn, missingDefinersSQL)
 	if err != nil {
@@ -85,8 +85,8 @@ func MakeRoot(ctx context.Context, cfg mysql.Config, password string) error {
 	})
 }
 
-// WhileOwn lets the account of a restore write to a server that was made for it, and create any function, for as long as do runs.
-// The server is stopped afterwards, which ends the setting.
+// WhileOwn lets the restore's account write, and create any function, while do runs. It is only for a server that was started for
+// the restore: stopping that server afterwards resets log_bin_trust_function_creators.
 func WhileOwn(ctx context.Context, cfg mysql.Config, do func() error) error {
 	return unlogged(ctx, cfg, func(cn *sql.Conn) error {
 		if err := execf(ctx, cn, setGlobalSQL, "log_bin_trust_function_creators", "ON"); err != nil {
@@ -96,7 +96,7 @@ func WhileOwn(ctx context.Context, cfg mysql.Config, do func() error) error {
 	})
 }
 
-// unlogged opens a restored server for a session without a binary log, and closes it again.
+// unlogged turns super_read_only off on a restored server, runs do with sql_log_bin=0, and turns it on again.
 func unlogged(ctx context.Context, cfg mysql.Config, do func(cn *sql.Conn) error) error {
 	s, err := New(cfg, Options{})
 	if err != nil {

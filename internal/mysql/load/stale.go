@@ -49,7 +49,7 @@ func holds(job restore.Job, id snapshot.TableID) bool {
 		})
 }
 
-// staleViews says which of the refused views are stale, or fail for one that is.
+// staleViews reports, for each refused view, whether it was broken at the source or depends on a view that was.
 func staleViews(job restore.Job, views []snapshot.Object, reasons []error) []bool {
 	stale := make([]bool, len(views))
 	var mark func(at int)

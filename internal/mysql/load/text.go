@@ -10,10 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// text writes the canonical rows of one table as LOAD DATA reads them: fields that a
-// tabulator ends, lines that a newline ends, a backslash before what would be
-// mistaken for either, and \N for NULL (MySQL Reference Manual, "LOAD DATA
-// Statement"). Numbers are written so that the server reads the same bits.
+// text encodes a table's canonical rows for LOAD DATA: tabs between fields, a newline after each row, backslash escapes, and \N
+// for NULL (MySQL Reference Manual, "LOAD DATA Statement"). Numbers are written so that the server reads the same bits.
 type text struct {
 	columns []snapshot.Column
 	wires   []snapshot.Wire
@@ -30,7 +28,7 @@ func newText(t snapshot.Table) *text {
 	return &text{columns: t.Columns, wires: t.Wires(), zoned: computes(t)}
 }
 
-// append appends the line of a row to dst.
+// append appends a row to dst as one line of LOAD DATA text.
 func (x *text) append(dst, row []byte) ([]byte, error) {
 	fields, err := snapshot.SplitRow(row, x.wires, x.fields)
 	if err != nil {
@@ -64,7 +62,7 @@ func (x *text) append(dst, row []byte) ([]byte, error) {
 	return append(dst, '\n'), nil
 }
 
-// odds are the odd numbers of a row's documents.
+// odds returns the JSON values of a row that need a cast.
 func (x *text) odds(row []byte) ([]odd, error) {
 	fields, err := snapshot.SplitRow(row, x.wires, x.fields)
 	if err != nil {
@@ -74,6 +72,7 @@ func (x *text) odds(row []byte) ([]odd, error) {
 	return oddValues(x.columns, fields, x.misreads)
 }
 
+// appendField appends a value of the binary protocol as a field of LOAD DATA text.
 func appendField(dst []byte, c snapshot.Column, v []byte) ([]byte, error) {
 	switch c.Wire {
 	case snapshot.WireTiny:
@@ -127,8 +126,7 @@ func appendPadded(dst []byte, n, digits int) []byte {
 	return strconv.AppendInt(dst, int64(n), 10)
 }
 
-// appendDate writes what the protocol sends in 0, 4, 7 or 11 bytes; what is left out
-// is zero.
+// appendDate appends the text of a binary-protocol date of 0, 4, 7 or 11 bytes. Omitted parts are zero.
 func appendDate(dst, v []byte, dateOnly bool) ([]byte, error) {
 	var whole [11]byte
 	switch len(v) {
@@ -146,8 +144,7 @@ func appendDate(dst, v []byte, dateOnly bool) ([]byte, error) {
 	return appendClock(append(dst, ' '), int(whole[4]), whole[5], whole[6], binary.LittleEndian.Uint32(whole[7:])), nil
 }
 
-// appendTime writes what the protocol sends in 0, 8 or 12 bytes: a sign, days, and
-// the time of day.
+// appendTime appends the text of a binary-protocol TIME of 0, 8 or 12 bytes: a sign, days, and the time of day.
 func appendTime(dst, v []byte) ([]byte, error) {
 	var whole [12]byte
 	switch len(v) {
@@ -173,7 +170,7 @@ func appendClock(dst []byte, hours int, minutes, seconds byte, micros uint32) []
 	return appendPadded(append(dst, '.'), int(micros), 6)
 }
 
-// appendEscaped writes bytes. Those that stand for themselves go in runs.
+// appendEscaped appends v with backslash, tab, newline and NUL escaped for LOAD DATA.
 func appendEscaped(dst, v []byte) []byte {
 	start := 0
 	for i, b := range v {

@@ -13,8 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// makeZones gives the server the time zones that the source knows by name: events, and
-// statements in the binary log, may be of any of them.
+// makeZones loads the named time zones that the source has, because events and statements in the binary log may use any of them.
 func (s *Server) makeZones(ctx context.Context, cn *sql.Conn) error {
 	wanted := append(slices.Clone(s.job.Schema.TimeZones), s.job.Schema.Settings["time_zone"])
 	for _, o := range s.job.Schema.Objects {
@@ -84,7 +83,7 @@ func insertZones(ctx context.Context, cn *sql.Conn, zones []*time.Location) erro
 	return tx.Commit()
 }
 
-// describeZone returns the rows of a zone's kinds of time, and of when it changed to which.
+// describeZone returns a zone's rows for mysql.time_zone_transition_type (kinds) and mysql.time_zone_transition (changes).
 func describeZone(id int, zone *time.Location) (kinds, changes []string) {
 	var known []string
 	for at := time.Unix(-1<<31, 0).In(zone); !at.IsZero() && at.Unix() < 1<<31; {

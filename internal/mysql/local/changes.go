@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// Apply makes the changes that need no restart. Clients go on working. Nothing of it is in the binary log.
+// Apply makes the changes that need no restart. It does not disturb clients, and writes nothing to the binary log.
 func (s Server) Apply(ctx context.Context, f Facts, c Changes) error {
 	var statements, install []string
 	for _, name := range c.Persisted {
@@ -39,7 +39,8 @@ func (s Server) Apply(ctx context.Context, f Facts, c Changes) error {
 	return s.unlogged(ctx, f, install)
 }
 
-// unlogged runs statements outside the binary log, also at a read-only server. Clients cannot write meanwhile either.
+// unlogged runs statements with sql_log_bin off. It lifts super_read_only meanwhile if that is set, and read_only still keeps
+// clients from writing.
 func (s Server) unlogged(ctx context.Context, f Facts, statements []string, secrets ...string) error {
 	statements = slices.Concat([]string{"SET SESSION sql_log_bin = OFF"}, statements)
 	if f.Variables["super_read_only"] != "ON" {
@@ -54,7 +55,7 @@ func (s Server) unlogged(ctx context.Context, f Facts, statements []string, secr
 	return err
 }
 
-// StartReadOnly makes sure that the server starts read-only and acknowledges nothing, whatever is set while it runs.
+// StartReadOnly persists settings so that the server restarts read-only and with replica semi-sync off, whatever is set at run time.
 func (s Server) StartReadOnly(ctx context.Context) error {
 	f, err := s.Facts(ctx)
 	if err != nil {
@@ -111,15 +112,15 @@ func (s Server) EnableGTIDs(ctx context.Context, f Facts, waits func(string)) er
 	}
 }
 
-// MarkOrigin declares one transaction as purged, which stands for all data from before the binary log. A server without it cannot
-// replicate from this one, so nobody can become a replica by the log alone and silently lack the older rows.
+// MarkOrigin adds one artificial GTID to gtid_purged, which stands for all data that is older than the binary log. A server without it
+// cannot replicate from this one, so nobody can become a replica by the log alone and silently lack the older rows.
 func (s Server) MarkOrigin(ctx context.Context, f Facts) error {
 	const tail = "-0000-0000-0000-000000000000:1"
 	uuid, _, _ := strings.Cut(f.Variables["server_uuid"], "-")
 	return s.exec(ctx, "SET GLOBAL gtid_purged = "+sqltext.String("+"+uuid+tail))
 }
 
-// HasOrigin reports whether a replica already needs more than the server's binary log.
+// HasOrigin reports whether gtid_purged is set, so that a new replica needs more than the server's binary log.
 func (f Facts) HasOrigin() bool { return f.Variables["gtid_purged"] != "" }
 
 // grants returns the statements that create failoverd's accounts with their passwords, followed by more.

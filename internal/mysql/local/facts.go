@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Facts are what the server says about itself.
+// Facts is the configuration and contents of the local MySQL server.
 type Facts struct {
 	// Variables has the global variables by name, and Persisted lists those of mysqld-auto.cnf.
 	Variables map[string]string
@@ -29,7 +29,7 @@ type Facts struct {
 	HasEvents bool
 }
 
-// DumpUser is the account of the dump service. It reads the binary log as a replica does, and is none.
+// DumpUser is the account of the dump service. It reads the binary log like a replica, but does not count as one.
 const DumpUser = "failoverd_dump"
 
 const systemSchemas = "('mysql', 'sys', 'information_schema', 'performance_schema')"
@@ -56,7 +56,7 @@ var factsSQL = []string{
 	"SELECT 'event', STATUS FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' LIMIT 1",
 }
 
-// Facts reads the server's facts.
+// Facts reads the server's variables, plugins, databases, accounts and replication state.
 func (s Server) Facts(ctx context.Context) (Facts, error) {
 	rows, err := s.run(ctx, factsSQL)
 	if err != nil {
@@ -93,7 +93,7 @@ func (f Facts) Port() int {
 // Writable reports whether clients can write.
 func (f Facts) Writable() bool { return f.Variables["read_only"] == "OFF" }
 
-// SemiSync reports whether commits wait for acknowledgements, or the server gives such.
+// SemiSync reports whether semi-sync is on, as a source or as a replica.
 func (f Facts) SemiSync() bool { return f.WaitsForAcks() || f.Acknowledges() }
 
 // InChain reports whether the server has a source or a replica.

@@ -31,7 +31,8 @@ func (f Facts) isOn(names []string) string {
 	return ""
 }
 
-// ProveAcknowledged commits a transaction that changes no data. A master that was replaced by a failover gets ErrNotAcknowledged.
+// ProveAcknowledged commits a transaction that changes no data, to check that semi-sync replicas still acknowledge. A master that was
+// replaced by a failover gets ErrNotAcknowledged.
 func (s Server) ProveAcknowledged(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, ackTimeout)
 	defer cancel()
@@ -52,14 +53,14 @@ func (s Server) RecentClient(ctx context.Context, user string) (string, error) {
 	return hosts[0], nil
 }
 
-// FilesInUse returns the paths that the server's variables and its links name.
+// FilesInUse returns the file paths in the server's variables and in the TLS settings of its replication channels.
 func (s Server) FilesInUse(ctx context.Context) ([]string, error) {
 	const link = " FROM performance_schema.replication_connection_configuration"
 	return s.column(ctx, "SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_VALUE LIKE '/%'",
 		"SELECT SSL_CA_FILE"+link, "SELECT SSL_CERTIFICATE"+link, "SELECT SSL_KEY"+link)
 }
 
-// column returns the first values of the queries' rows.
+// column runs the queries and returns the first column of their rows.
 func (s Server) column(ctx context.Context, queries ...string) (values []string, err error) {
 	rows, err := s.run(ctx, queries)
 	for _, row := range rows {
@@ -68,7 +69,7 @@ func (s Server) column(ctx context.Context, queries ...string) (values []string,
 	return values, err
 }
 
-// StopWaiting switches semi-sync off at a master. The commits that wait are answered.
+// StopWaiting switches semi-sync off at a master, which releases the waiting commits.
 func (s Server) StopWaiting(ctx context.Context) error {
 	f, err := s.Facts(ctx)
 	if err != nil || !f.WaitsForAcks() {
@@ -77,7 +78,7 @@ func (s Server) StopWaiting(ctx context.Context) error {
 	return s.exec(ctx, "SET GLOBAL "+f.isOn(masterWaits)+" = OFF")
 }
 
-// DropAccounts drops the users, their sessions and the database of the write probes. At a writable server that replicates.
+// DropAccounts drops the users and the heartbeat database, and kills the users' sessions. At a writable server the statements replicate.
 func (s Server) DropAccounts(ctx context.Context, users []string) error {
 	f, err := s.Facts(ctx)
 	if err != nil {
@@ -109,7 +110,7 @@ func (s Server) DropAccounts(ctx context.Context, users []string) error {
 	return drop("DROP DATABASE IF EXISTS failoverd")
 }
 
-// ForgetPersisted lets the option files decide on the given settings, on read-only and on semi-sync.
+// ForgetPersisted runs RESET PERSIST for the given settings, read-only and semi-sync, so that the option files decide on them.
 func (s Server) ForgetPersisted(ctx context.Context, settings Settings) error {
 	var statements []string
 	for _, name := range slices.Concat(settings.replaced(), masterWaits) {
@@ -118,12 +119,12 @@ func (s Server) ForgetPersisted(ctx context.Context, settings Settings) error {
 	return s.exec(ctx, statements...)
 }
 
-// MasterAlone are the settings with which a master starts when no watcher opens it.
+// MasterAlone returns the settings with which a master starts writable, without failoverd.
 func MasterAlone() Settings { return Settings{{"read_only", "OFF"}, {"super_read_only", "OFF"}} }
 
-// ReplicaAlone are the settings with which a replica starts without failoverd. They lack super_read_only, on which the scripts of
-// Debian's package hang. read_only alone does not stop the events of an administrator, so the scheduler is off. With acks the replica
-// goes on acknowledging, if it does so now.
+// ReplicaAlone returns the option file settings with which a replica starts without failoverd. They lack super_read_only, on which the
+// scripts of Debian's package hang. read_only alone does not stop the events of an administrator, so the scheduler is off. With acks the
+// replica goes on acknowledging, if it does so now.
 func (f Facts) ReplicaAlone(acks bool) Settings {
 	settings := Settings{{"read_only", "ON"}}
 	if f.HasEvents {
@@ -135,7 +136,7 @@ func (f Facts) ReplicaAlone(acks bool) Settings {
 	return settings
 }
 
-// replaced returns the variables whose former values go when these settings come.
+// replaced returns the variables whose old values must be removed for these settings: their own, read-only and replica semi-sync.
 func (all Settings) replaced() []string {
 	names := slices.Concat(closing, replicaAcks)
 	for _, s := range all {
@@ -144,8 +145,8 @@ func (all Settings) replaced() []string {
 	return names
 }
 
-// Replace returns an option file without its comments, in which the settings have replaced their former values and those about
-// read-only and acknowledgements.
+// Replace returns the option file text with these settings added. It removes comments, their old values, and the old read-only and replica
+// semi-sync settings.
 func (all Settings) Replace(options string) string {
 	var kept strings.Builder
 	for line := range strings.Lines(options) {

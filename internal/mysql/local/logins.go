@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// ClonedAccounts returns the file that is in a data directory between a clone and the next start. It has the donor's accounts.
+// ClonedAccounts returns the path of the file with the donor's accounts. It exists only between a clone and the next start.
 func ClonedAccounts(datadir string) string { return filepath.Join(datadir, "mysql.ibd.#clone") }
 
 // rootBySocket lets the system's root log in as MySQL's, if that has a password and the server has the plugin. It cannot fail.

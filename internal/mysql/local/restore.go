@@ -9,12 +9,12 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// Restorer is the user name of the account through which a backup is restored. It exists only meanwhile.
+// Restorer is the name of the temporary account through which a backup is restored.
 const Restorer = "failoverd_restore"
 
 func restorerAt(host string) string { return sqltext.String(Restorer) + "@" + sqltext.String(host) }
 
-// AdmitRestorer creates the account Restorer, with all privileges, for connections from host.
+// AdmitRestorer creates the temporary restore account, with all privileges, for connections from host.
 func (s Server) AdmitRestorer(ctx context.Context, host, password string) error {
 	who := restorerAt(host)
 	return s.unloggedNow(ctx, []string{"DROP USER IF EXISTS " + who, "CREATE USER " + who + " IDENTIFIED BY " + sqltext.String(password),
@@ -55,12 +55,12 @@ func (s Server) HostLogins(ctx context.Context) (statements []string, err error)
 	return statements, err
 }
 
-// SetLogins runs the statements of HostLogins.
+// SetLogins runs the statements that HostLogins returned, to restore the logins of root and Debian's maintenance account.
 func (s Server) SetLogins(ctx context.Context, statements []string) error {
 	return s.unloggedNow(ctx, statements)
 }
 
-// DropForeignAccounts drops the account Restorer at host, and the given users of failoverd, which have the passwords of the
+// DropForeignAccounts drops the temporary restore account at host, and the given failoverd users, which still have the passwords of the
 // installation that made the backup.
 func (s Server) DropForeignAccounts(ctx context.Context, host string, users []string) error {
 	accounts := []string{restorerAt(host)}
@@ -70,7 +70,7 @@ func (s Server) DropForeignAccounts(ctx context.Context, host string, users []st
 	return s.unloggedNow(ctx, []string{"DROP USER IF EXISTS " + strings.Join(accounts, ", ")})
 }
 
-// unloggedNow is unlogged for a server that may have been opened or closed since its facts were read.
+// unloggedNow runs statements with sql_log_bin off, after it has read again whether the server is read-only.
 func (s Server) unloggedNow(ctx context.Context, statements []string, secrets ...string) error {
 	f, err := s.Facts(ctx)
 	if err != nil {

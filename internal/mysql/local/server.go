@@ -22,7 +22,7 @@ type Server struct {
 	Client []string
 }
 
-// timeout limits one run of the client.
+// timeout limits one run of the mysql client.
 const timeout = time.Minute
 
 // run executes statements in one session, and returns the rows of their results. An error never has one of the secrets.
@@ -59,7 +59,7 @@ func (s Server) run(ctx context.Context, statements []string, secrets ...string)
 	return rows, nil
 }
 
-// errorLine returns the last line of the client's complaint, without the secrets. The lines before it repeat the statement.
+// errorLine returns the last line of the mysql client's error output, with the secrets masked. The lines before it repeat the statement.
 func errorLine(complaint string, secrets []string) string {
 	lines := strings.Split(strings.TrimSpace(complaint), "\n")
 	line := lines[len(lines)-1]
@@ -71,7 +71,7 @@ func errorLine(complaint string, secrets []string) string {
 	return line
 }
 
-// exec is run for statements without a result.
+// exec runs statements and discards their results.
 func (s Server) exec(ctx context.Context, statements ...string) error {
 	_, err := s.run(ctx, statements)
 	return err

@@ -63,7 +63,7 @@ func (all Settings) For(f Facts, address string, inUse bool) (out Settings) {
 	return append(out, Setting{"skip_networking", "OFF"})
 }
 
-// forItsPlugins returns the setting for a server that keeps the old semi-sync plugins that it has: other tools may still need them.
+// forItsPlugins converts s to the old semi-sync names if the server has the old plugins. They stay, because other tools may need them.
 func (f Facts) forItsPlugins(s Setting) Setting {
 	for _, old := range f.Plugins {
 		switch current := conn.NewSemiSyncNames(old); {
@@ -77,7 +77,7 @@ func (f Facts) forItsPlugins(s Setting) Setting {
 	return s
 }
 
-// logName returns the value that keeps a log where it is.
+// logName returns the log_bin or relay_log value that keeps a log at its current path. basename names the variable that holds the path.
 func (f Facts) logName(basename string) string {
 	path := f.Variables[basename]
 	if filepath.Dir(path) == filepath.Clean(f.Variables["datadir"]) {
@@ -108,7 +108,7 @@ func onlyLoopback(bind string) bool {
 // closing lists the settings that make a server start read-only.
 var closing = []string{"read_only", "super_read_only"}
 
-// Writable returns the settings for a start after which the server takes writes.
+// Writable returns a copy of the settings with read_only and super_read_only off.
 func (all Settings) Writable() Settings {
 	out := slices.Clone(all)
 	for i, s := range out {
@@ -119,7 +119,7 @@ func (all Settings) Writable() Settings {
 	return out
 }
 
-// Unread returns the settings that mysqld would not start with. options are the lines that my_print_defaults prints.
+// Unread returns the settings that would not be in effect at mysqld's next start. options are the lines that my_print_defaults prints.
 func (all Settings) Unread(options string) (unread Settings) {
 	values := map[string][]string{}
 	for line := range strings.Lines(options) {
@@ -150,7 +150,7 @@ func (all Settings) Group() string {
 	return text
 }
 
-// when says how a setting gets into a running server.
+// when says when a changed setting can take effect at a running server.
 type when int
 
 const (
@@ -161,6 +161,7 @@ const (
 	elsewhere           // failoverd switches it, or a step of its own does
 )
 
+// timing says when each setting can take effect. One that is not listed can be set online.
 var timing = map[string]when{
 	"log_bin": byRestart, "log_replica_updates": byRestart, "performance_schema": byRestart, "relay_log_recovery": byRestart,
 	"bind_address": byRestart, "skip_networking": byRestart,
@@ -173,6 +174,7 @@ var timing = map[string]when{
 // masterWaits and replicaAcks list the names of the variables that switch semi-sync on at a master and at a replica.
 var masterWaits, replicaAcks = bothNames("rpl_semi_sync_source_enabled"), bothNames("rpl_semi_sync_replica_enabled")
 
+// bothNames returns a semi-sync variable's name in the new plugin and in the old one.
 func bothNames(variable string) []string { return []string{variable, conn.OldSemiSyncNames(variable)} }
 
 // Changes are the differences between a running server and its settings.
@@ -185,7 +187,7 @@ type Changes struct {
 	Persisted []string
 }
 
-// Changes compares the settings with a running server.
+// Changes returns the settings that differ from the running server's, grouped by when they can take effect.
 func (all Settings) Changes(f Facts) (c Changes) {
 	for _, s := range all {
 		name := s.variable()

@@ -7,12 +7,11 @@ import (
 	"strings"
 )
 
-// profiles is where AppArmor has them, by the program's path.
+// profiles holds AppArmor's profiles, each named after its program's path.
 const profiles = "/etc/apparmor.d"
 
-// confined says what keeps a mysqld from a directory although this program may use it, and
-// how to allow it; empty when nothing is known to. Debian and Ubuntu confine /usr/sbin/mysqld
-// to its own directories, and it then ends without a word in any log.
+// confined returns advice if an AppArmor profile may keep mysqld out of dir, and otherwise "". Debian and Ubuntu confine
+// /usr/sbin/mysqld to its own directories, and it then exits without any log message.
 func confined(profiles, mysqld, dir string) string {
 	name := strings.ReplaceAll(strings.TrimPrefix(mysqld, "/"), "/", ".")
 	profile := filepath.Join(profiles, name)

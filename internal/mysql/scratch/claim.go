@@ -10,10 +10,10 @@ import (
 	"github.com/failoverd/failoverd/internal/host/owned"
 )
 
-// errClaimed says that another process takes a physical base in the same directory.
+// errClaimed means that another process is taking a physical backup in the same directory.
 var errClaimed = errors.New("another process is taking a physical base")
 
-// work is the directory of a clone. It is the same each time, so that what a killed process left is found.
+// work returns the clone's working directory. It is the same each time, so that the leftovers of a killed process are found.
 func (c Cloner) work() string { return filepath.Join(c.Dir, "failoverd-base-"+c.Product) }
 
 // claim locks the directory of a clone and empties it. release removes it. A process that is killed loses the lock.
@@ -38,7 +38,7 @@ func (c Cloner) claim() (release func() error, err error) {
 	return func() error { return errors.Join(os.RemoveAll(c.work()), lock.Close()) }, nil
 }
 
-// isStill says whether an open directory is still the one of its name. The last holder of its lock may have removed it.
+// isStill reports whether an open directory is still the one at its path. The last holder of its lock may have removed it.
 func isStill(dir *os.File) bool {
 	opened, err := dir.Stat()
 	if err != nil {
@@ -48,7 +48,7 @@ func isStill(dir *os.File) bool {
 	return err == nil && os.SameFile(opened, named)
 }
 
-// Tidy removes what a killed process left of a clone. It leaves one alone that is being taken.
+// Tidy removes the leftovers of a clone whose process was killed. It does not touch a running clone.
 func (c Cloner) Tidy() error {
 	release, err := c.claim()
 	if errors.Is(err, errClaimed) {

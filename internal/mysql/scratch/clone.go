@@ -38,11 +38,11 @@ type Cloner struct {
 
 var _ snapshot.Cloner = Cloner{}
 
-// little is the work of a server that only receives or recovers a clone, bytes. It keeps that server small.
+// little is Options.Work for a server that only receives or recovers a clone. It keeps that server small.
 const little = 16 << 20
 
-// Clone implements snapshot.Cloner. It starts a server on the copy once: that proves that the copy works, tells its exact GTIDs,
-// and takes the donor's replication settings out of it.
+// Clone copies the donor into a local directory, for a physical backup. It implements snapshot.Cloner. It starts a server on the copy once:
+// that proves that the copy works, tells its exact GTIDs, and takes the donor's replication settings out of it.
 func (c Cloner) Clone(ctx context.Context, disabledEvents []string, tell func(bytes, of int64)) (clone snapshot.Clone, err error) {
 	release, err := c.claim()
 	if err != nil {
@@ -81,7 +81,7 @@ func (c Cloner) Clone(ctx context.Context, disabledEvents []string, tell func(by
 	return clone, nil
 }
 
-// receive copies the donor into dataDir, which must not exist.
+// receive clones the donor into dataDir, which must not exist, through a temporary mysqld. It reports progress to tell.
 func (c Cloner) receive(ctx context.Context, d donor, dataDir string, tell func(bytes, of int64)) (err error) {
 	host, portText, err := net.SplitHostPort(c.Donor.Addr)
 	if err != nil {
@@ -128,7 +128,8 @@ func (c Cloner) receive(ctx context.Context, d donor, dataDir string, tell func(
 // stalled is how long a clone may copy nothing before it is given up.
 const stalled = 30 * time.Minute
 
-// prepare makes a base of the copy on which server runs, notes in clone what it holds, and shuts the server down.
+// prepare turns the copy on which server runs into a physical backup, records its GTIDs and schema in clone, and shuts the server
+// down.
 func (c Cloner) prepare(ctx context.Context, server *Server, d donor, disabledEvents []string, clone *snapshot.Clone) error {
 	if err := checkClonable(ctx, server.db); err != nil { // a table may have been made during the copy
 		return err
@@ -182,7 +183,7 @@ func (s *Server) unlink(ctx context.Context) error {
 	return fmt.Errorf("%d channels are left", links)
 }
 
-// sleeper is an event that is disabled because it came by replication.
+// sleeper is a scheduled event that is disabled because it came by replication.
 type sleeper struct{ database, name, definer, sqlMode, zone, charset, collation string }
 
 // setEvents gives the events that came by replication the state that they have at the master, as a logical restore does.
@@ -206,6 +207,7 @@ func (s *Server) setEvents(ctx context.Context, disabled []string) error {
 	return nil
 }
 
+// set runs ALTER EVENT with state, ENABLE or DISABLE, under the event's own session settings.
 func (e sleeper) set(ctx context.Context, db *sql.DB, state string) error {
 	session, err := db.Conn(ctx)
 	if err != nil {

@@ -16,16 +16,16 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// donor is what is known of the server that is to be cloned.
+// donor holds the variables and data size of the server to be cloned.
 type donor struct {
 	variables map[string]string
 	bytes     int64 // of its InnoDB files
 }
 
-// asking bounds the questions to a donor. They open each of its tablespaces.
+// asking limits the queries that inspect a donor. They open each of its tablespaces.
 const asking = 5 * time.Minute
 
-// Check says why no physical base can be taken now: for a reason in the server, in the mysqld here, or in the disk.
+// Check returns an error if the donor, the local mysqld or the free disk space prevents a physical backup now.
 func (c Cloner) Check(ctx context.Context) error {
 	release, err := c.claim()
 	if errors.Is(err, errClaimed) {
@@ -38,7 +38,7 @@ func (c Cloner) Check(ctx context.Context) error {
 	return errors.Join(err, release())
 }
 
-// inspect asks the donor, and returns an error if its clone would fail or lack something.
+// inspect reads the donor's variables and size, and returns an error if its clone would fail or be incomplete.
 func (c Cloner) inspect(ctx context.Context) (d donor, err error) {
 	host, _, _ := net.SplitHostPort(c.Donor.Addr)
 	if ip, err := netip.ParseAddr(host); err == nil && ip.Is6() {
@@ -93,10 +93,10 @@ func checkClonable(ctx context.Context, db *sql.DB) error {
 	return nil
 }
 
-// besideFiles is the disk that two temporary servers and the copied redo log take, bytes.
+// besideFiles is the disk space for two temporary servers and the copied redo log.
 const besideFiles = 1 << 30
 
-// objection says what speaks against a clone of d, by a mysqld of that version, onto a disk with so many free bytes.
+// objection returns an error if d cannot be cloned by a local mysqld of this version, onto a disk with free bytes left.
 func (c Cloner) objection(d donor, version string, free int64) error {
 	_, hasPlugin := d.variables["clone_max_concurrency"]
 	_, allowsDDL := d.variables["clone_block_ddl"]

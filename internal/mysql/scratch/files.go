@@ -17,7 +17,7 @@ const systemFiles = "innodb_data_file_path"
 
 var systemFilesForm = regexp.MustCompile(`^[A-Za-z0-9_.:;-]+$`)
 
-// startOnFiles has the data directory written, and starts the server on it with the text of its my.cnf.
+// startOnFiles writes config as my.cnf, lets o.Files fill the data directory from a physical backup, and starts the server on it.
 func (s *Server) startOnFiles(ctx context.Context, o Options, config string) error {
 	if o.Snapshot != "" {
 		if err := s.remember(unfinished{Snapshot: o.Snapshot, Unpacking: true}); err != nil {
@@ -54,7 +54,7 @@ func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
 
 var versionForm = regexp.MustCompile(`Ver (\d+\.\d+\.\d+)`)
 
-// Version returns the version of the program that Options.Mysqld stands for, such as 8.4.6.
+// Version returns the version of a mysqld binary, such as 8.4.6. The path is resolved like Options.Mysqld.
 func Version(ctx context.Context, mysqld string) (string, error) {
 	in, err := findInstall(mysqld)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 )
 
-// install is a MySQL to run.
+// install holds the paths of a MySQL installation: mysqld, its plugins and its error messages.
 type install struct {
 	mysqld string
 	// The rest is empty where the program's own defaults are right: only one that was
@@ -43,7 +43,7 @@ func findInstall(path string) (install, error) {
 	return in, nil
 }
 
-// dirWith is the first of the places under base that holds file, empty if none does.
+// dirWith returns the first of the directories under base that contains file, or "".
 func dirWith(base, file string, places ...string) string {
 	for _, place := range places {
 		if found, _ := filepath.Glob(filepath.Join(base, place, file)); len(found) > 0 {

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// look is what is seen of a link.
+// look is the replication state of a restored server at one moment.
 type look struct {
 	receiver, applier           string
 	receiverError, applierError string
@@ -23,12 +23,9 @@ type look struct {
 	executed                    topology.GTIDSet
 }
 
-// Join replicates from a server by auto-position, with GTIDs of the restored copy as
-// the beginning, until something arrives that the copy does not hold, and says what:
-// a younger row of failoverd.heartbeat where write probes are on, else a younger
-// transaction, else, of a source at which nothing happens, the link's own heartbeat
-// with both threads running. The error is the server's own, or says what did not come
-// within the bound of ctx.
+// Join makes the restored server replicate from addr by auto-position, and waits for proof that replication works. It returns that proof: a
+// newer row of failoverd.heartbeat, else a new transaction, else, from an idle source, a replication heartbeat with both threads running.
+// The error is the server's, or says what did not arrive before ctx ended.
 func (s *Server) Join(ctx context.Context, addr string, as mysql.Replication) (seen string, err error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -83,11 +80,10 @@ func (s *Server) Join(ctx context.Context, addr string, as mysql.Replication) (s
 	}
 }
 
-// timeout is how long something better is waited for when a link is well: a row or a
-// transaction proves more than a heartbeat of a link.
+// timeout is how long Join waits for a row of failoverd.heartbeat before it accepts weaker proof that replication works.
 const timeout = 5 * time.Second
 
-// judge says what of a link proves that it works, nothing if nothing does yet.
+// judge compares two states and describes what proves that replication works, or returns "" if nothing does yet.
 func judge(before, now look, waited time.Duration) (seen string, err error) {
 	switch {
 	case now.applierError != "":
@@ -108,6 +104,7 @@ func judge(before, now look, waited time.Duration) (seen string, err error) {
 	return "", nil
 }
 
+// look reads gtid_executed, the heartbeat table if probes is set, and the replication threads if linked is set.
 func (s *Server) look(ctx context.Context, probes, linked bool) (l look, err error) {
 	var executed string
 	if err := s.db.QueryRowContext(ctx, executedSQL).Scan(&executed); err != nil {

@@ -13,12 +13,12 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 )
 
-// ofOneHost lists the settings of deploy/my.cnf whose values there are examples.
+// ofOneHost lists the settings whose values in deploy/my.cnf are only examples.
 var ofOneHost = []string{"server_id", "report_host", "bind_address"}
 
 var plainValue = regexp.MustCompile(`^[A-Za-z0-9_,.+:-]*$`)
 
-// configText is my.cnf: the settings of deploy/my.cnf for a server that listens on loopback only, and then the source's.
+// configText returns the my.cnf of a restored server: deploy/my.cnf, limited to loopback, followed by the settings of the backup's source.
 func configText(in install, dir string, port int, id uint32, settings map[string]string) (string, error) {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
@@ -61,8 +61,8 @@ func configText(in install, dir string, port int, id uint32, settings map[string
 	return b.String(), nil
 }
 
-// socketIn is the socket's path, empty where it would be longer than the 107 bytes that
-// the system allows: then the server is reached over loopback alone.
+// socketIn returns the path of the server's socket in dir, or "" if that exceeds the system's 107 bytes. The server is then reached over
+// loopback only.
 func socketIn(dir string) string {
 	if path := filepath.Join(dir, "mysqld.sock"); len(path) <= 107 {
 		return path
@@ -70,8 +70,8 @@ func socketIn(dir string) string {
 	return ""
 }
 
-// whileFilling are the options of a server that is being filled. If it breaks, it is filled from the beginning: nothing
-// has to survive a crash, and much is written. What is loose exists since 8.0.30.
+// whileFilling returns the mysqld options for a restore, which trade durability for speed: after a crash the restore starts again. The
+// loose options exist since 8.0.30.
 func whileFilling(memory int64) []string {
 	return []string{
 		"--innodb-doublewrite=OFF", "--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--innodb-flush-method=O_DIRECT_NO_FSYNC",

@@ -18,9 +18,8 @@ type process struct {
 	err   error         // why; good once done is closed
 }
 
-// startProcess starts a program whose output goes to the file log. The thread that
-// starts it stays with it: the signal that ends the child with its parent is sent when
-// that thread ends (prctl(2)).
+// startProcess starts a program whose output goes to the file log. It keeps the starting thread alive, because Linux sends the parent-death
+// signal when that thread ends (prctl(2)).
 func startProcess(log string, path string, args ...string) (*process, error) {
 	p := &process{done: make(chan struct{})}
 	started := make(chan error)
@@ -70,7 +69,7 @@ func (p *process) kill() {
 	<-p.done
 }
 
-// lastErrors are the last lines of a log that say ERROR, else its last ones.
+// lastErrors returns the last ERROR lines of a log file as an error, or its last lines if it has none.
 func lastErrors(log string) error {
 	text, err := os.ReadFile(log)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// sampled is how much of a table is computed again, bytes: all of most, and of larger ones
-// rows here and there, for a few hours of a day may tell two time zones apart.
+// sampled is how much of a table is recomputed. Larger tables are sampled at random, because two time zones may differ for only a
+// few hours of a day.
 const sampled = 64 << 20
 
 // computedTable is a table with stored generated columns.
@@ -26,8 +26,8 @@ type computedTable struct {
 	given, stored []string // names of columns, quoted
 }
 
-// Recompute implements restore.DrillServer. It inserts rows into an empty table of the same definition, so that the server
-// computes their generated columns as the source would.
+// Recompute describes the stored generated columns whose values differ from what the backup's source would compute. It inserts rows
+// into an empty table of the same definition to find out. It implements restore.DrillServer.
 func (r rehearsal) Recompute(ctx context.Context, settings map[string]string) (wrong []string, err error) {
 	cn, err := r.server.db.Conn(ctx)
 	if err != nil {
@@ -61,6 +61,7 @@ func (r rehearsal) Recompute(ctx context.Context, settings map[string]string) (w
 	return wrong, nil
 }
 
+// recompute recomputes a sample of the table in a time zone, and returns the stored generated columns that differ.
 func (t computedTable) recompute(ctx context.Context, cn *sql.Conn, zone string) (wrong []string, err error) {
 	given, all := strings.Join(t.given, ", "), strings.Join(slices.Concat(t.given, t.stored), ", ")
 	if err := conn.Exec(ctx, cn,
@@ -82,6 +83,7 @@ func (t computedTable) recompute(ctx context.Context, cn *sql.Conn, zone string)
 	return wrong, conn.Exec(ctx, cn, forgetComputedSQL)
 }
 
+// computedTables lists the tables that have stored generated columns.
 func computedTables(ctx context.Context, cn *sql.Conn) (all []computedTable, err error) {
 	var database, table, column string
 	var stored bool
@@ -101,8 +103,8 @@ func computedTables(ctx context.Context, cn *sql.Conn) (all []computedTable, err
 	return all, err
 }
 
-// sourceZone is the source's time zone, empty where it is not known here: the restore has
-// a note of that.
+// sourceZone returns the time zone of the backup's source, or "" if this server does not know it. The restore already reports that
+// case.
 func sourceZone(ctx context.Context, cn *sql.Conn, settings map[string]string) (string, error) {
 	zone := settings["time_zone"]
 	if zone == "SYSTEM" {

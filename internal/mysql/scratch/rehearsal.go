@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// Scratch makes servers for drills: a restore.Scratch.
+// Scratch starts temporary MySQL servers for drills (test restores). It implements restore.Scratch.
 type Scratch struct {
 	// Dir holds their directories; the system's temporary one when empty.
 	Dir string
@@ -39,22 +39,22 @@ type Scratch struct {
 
 var _ restore.Scratch = Scratch{}
 
-// Start implements restore.Scratch.
+// Start starts an empty temporary server with the given settings. It implements restore.Scratch.
 func (s Scratch) Start(ctx context.Context, settings map[string]string) (restore.DrillServer, error) {
 	return s.start(ctx, Options{Settings: settings})
 }
 
-// Free implements restore.Scratch.
+// Free returns the directory for temporary servers and its free bytes. It implements restore.Scratch.
 func (s Scratch) Free() (string, int64, error) {
 	dir := cmp.Or(s.Dir, os.TempDir())
 	bytes, err := capacity.Disk(dir)
 	return dir, bytes, err
 }
 
-// Version implements restore.Scratch.
+// Version returns the version of the mysqld that temporary servers run. It implements restore.Scratch.
 func (s Scratch) Version(ctx context.Context) (string, error) { return Version(ctx, s.Mysqld) }
 
-// StartOn implements restore.Scratch.
+// StartOn starts a temporary server on a physical backup, which files unpacks. It implements restore.Scratch.
 func (s Scratch) StartOn(ctx context.Context, schema snapshot.Schema,
 	files func(context.Context, string) error) (restore.DrillServer, error) {
 	r, err := s.start(ctx, Options{Settings: schema.Settings, Files: files})
@@ -82,21 +82,23 @@ func (s Scratch) start(ctx context.Context, o Options) (rehearsal, error) {
 	return rehearsal{Scratch: s, server: server, dir: dir}, nil
 }
 
+// rehearsal is the temporary server of one test restore. It implements restore.DrillServer.
 type rehearsal struct {
 	Scratch
 	server *Server
 	dir    string
 }
 
-// joining bounds how long something may take to arrive. A copy that is old has much to
-// catch up with, but the first of it comes soon.
+// joining limits the wait for the first replicated event. An old backup has much to catch up on, but the first event comes soon.
 const joining = time.Minute
 
 func (r rehearsal) Target() (restore.Target, error)  { return r.Scratch.Target(r.server.Config()) }
 func (r rehearsal) Source() (snapshot.Source, error) { return r.Scratch.Source(r.server.Config()) }
 func (r rehearsal) Player() binlog.Player            { return r.Scratch.Player(r.server.Config()) }
+// DrillAccounts returns the accounts that the test restore created, which are not in the backup.
 func (r rehearsal) DrillAccounts() []string          { return []string{r.server.Own()} }
 
+// Join replicates from r.From, and returns what proved that replication works.
 func (r rehearsal) Join(ctx context.Context) (string, error) {
 	if r.From == "" {
 		return "", restore.ErrNoSource

@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// Options say what server to make.
+// Options configures a new server to restore into.
 type Options struct {
 	// Dir holds everything of it: my.cnf, data, error.log and the socket. It must be
 	// empty or not there.
@@ -41,7 +41,7 @@ type Options struct {
 	uuid string   // its server_uuid; empty lets mysqld choose
 }
 
-// Server is a mysqld of our own, which ends with this program.
+// Server is a mysqld that runs as a child process, to restore into. It ends with this program.
 type Server struct {
 	dir     string
 	in      install
@@ -54,10 +54,10 @@ type Server struct {
 	uuid     string // as in Options
 }
 
-// account is that of the restore.
+// accountName is the user through which the restore writes.
 const accountName = "failoverd_restore"
 
-// anyPolicy ends the account's password, so that the validate_password component of a physical base accepts it.
+// anyPolicy is appended to the account's password, so that any validate_password policy of a physical backup accepts it.
 const anyPolicy = "aZ9_"
 
 // starting bounds how long a server may take to initialize, and then to start.
@@ -66,8 +66,8 @@ const starting = 5 * time.Minute
 // recovering bounds the start of a server that applies its redo log first.
 const recovering = 2 * time.Hour
 
-// New initializes a server in a directory and starts it for being filled: empty,
-// closed, with the account Config names. What a failed New made is removed.
+// New initializes and starts an empty, read-only server in a directory, ready for a restore. Config returns its account. After a failure,
+// New removes what it created.
 func New(ctx context.Context, o Options) (s *Server, err error) {
 	dir, err := filepath.Abs(o.Dir)
 	if err != nil {
@@ -142,7 +142,7 @@ func (s *Server) startEmpty(ctx context.Context, o Options, config string) error
 	return s.start(ctx, o.arguments())
 }
 
-// goOn starts a server that was left unfinished. It holds rows, so a failure removes nothing.
+// goOn restarts the server of an interrupted restore. It holds rows, so a failure removes nothing.
 func goOn(ctx context.Context, o Options, dir string, left unfinished) (*Server, error) {
 	if left.Snapshot != o.Snapshot {
 		return nil, fmt.Errorf("%s holds an unfinished restore of snapshot %s: repeat that restore to finish it, or remove the directory",
@@ -218,13 +218,13 @@ func (s *Server) start(ctx context.Context, options []string) error {
 	}
 }
 
-// Addr is its host:port, on loopback.
+// Addr returns the server's loopback address as host:port.
 func (s *Server) Addr() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(s.port)) }
 
-// Config is how it is reached, with the account that may do everything.
+// Config returns the server's address and the restore account, which has all privileges.
 func (s *Server) Config() mysql.Config { return mysql.Config{Addr: s.Addr(), Account: s.account} }
 
-// Own is the account's name, user@host.
+// Own returns the name of the restore account, as user@host.
 func (s *Server) Own() string { return accountName + "@127.0.0.1" }
 
 // Stop shuts the server down cleanly and leaves it in its directory, to be started
@@ -242,7 +242,7 @@ func (s *Server) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Remove ends the server, however, and removes all of it.
+// Remove kills the server and deletes its directory.
 func (s *Server) Remove() error {
 	s.end()
 	if err := empty(s.dir); err != nil {
@@ -252,7 +252,7 @@ func (s *Server) Remove() error {
 	return nil
 }
 
-// empty removes everything in dir, and the note of an unfinished restore last: after a kill it still says whose the rest is.
+// empty removes everything in dir. The record of an unfinished restore goes last, so that after a kill it still identifies the rest.
 func empty(dir string) error {
 	held, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
@@ -275,7 +275,7 @@ func (s *Server) end() {
 	}
 }
 
-// Log are the last errors of its log.
+// Log returns the last errors in the server's error log.
 func (s *Server) Log() string { return strings.TrimSpace(lastErrors(s.log()).Error()) }
 
 func freePort() (int, error) {
@@ -287,8 +287,7 @@ func freePort() (int, error) {
 	return listener.Addr().(*net.TCPAddr).Port, nil
 }
 
-// Forget drops the account that is there for the restore, and what another try would
-// need. Nothing can be done through Config afterwards but Stop.
+// Forget drops the restore account and the record that would resume the restore. Afterwards only Stop works.
 func (s *Server) Forget(ctx context.Context) error {
 	conn, err := s.db.Conn(ctx)
 	if err != nil {

@@ -7,13 +7,14 @@ import (
 	"github.com/failoverd/failoverd/internal/host/capacity"
 )
 
-// machine is what a server can use here, within the limits of the control group. Memory and disk are bytes, 0 when not known.
+// machine is the memory, disk and CPUs that a server can use, within the cgroup's limits. Memory and disk are bytes, 0 when not
+// known.
 type machine struct {
 	memory, disk int64
 	processors   int
 }
 
-// sizes are those of a server that is being filled. All but threads are bytes.
+// sizes holds InnoDB's buffer, redo log and thread settings during a restore. All but threads are bytes.
 type sizes struct {
 	pool, redo, sortBuffer int64
 	threads                int
@@ -28,7 +29,7 @@ const (
 	unknownWork = 256 << 20
 )
 
-// sizesFor sizes a server to which about work bytes will be written. More than the work needs would only slow its start.
+// sizesFor chooses InnoDB's sizes for a restore that writes about work bytes. More than the work needs would only slow its start.
 func sizesFor(m machine, work int64) sizes {
 	if work <= 0 {
 		work = unknownWork
@@ -49,10 +50,10 @@ func sizesFor(m machine, work int64) sizes {
 	return s
 }
 
-// Workers returns how many sessions fill a new server on a machine with so many processors.
+// Workers returns how many parallel sessions load a new server, on a machine with this many processors.
 func Workers(processors int) int { return min(max(processors, 4), 32) }
 
-// arguments are the options with which the server is started.
+// arguments returns the command-line options of mysqld for the restore.
 func (o Options) arguments() []string {
 	disk, _ := capacity.Disk(o.Dir) // the redo log is then sized without it
 	s := sizesFor(machine{memory: capacity.Memory(), disk: disk, processors: runtime.GOMAXPROCS(0)}, o.Work)

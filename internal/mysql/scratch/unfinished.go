@@ -8,8 +8,7 @@ import (
 	"path/filepath"
 )
 
-// unfinished is what a directory keeps of a restore until Forget, so that another try
-// can go on in it.
+// unfinished is the record of an unfinished restore, kept in its directory until Forget so that another attempt can resume it.
 type unfinished struct {
 	Snapshot string `json:"snapshot"`
 	Password string `json:"password"`

@@ -5,11 +5,12 @@ import (
 	"strings"
 )
 
-// Comparable returns the result of SHOW CREATE TABLE in one spelling for all tables that mean the same. It is no statement to run.
+// Comparable returns the output of SHOW CREATE TABLE in a canonical form, so that equivalent tables compare equal. The result is
+// not meant to be executed.
 func Comparable(create string) string { return withPlainCollations(withoutIntroducers(create)) }
 
-// withPlainCollations gives each column COLLATE alone, and nothing where that is the table's. What the server prints depends on
-// whether the column has inherited its collation, and no CREATE TABLE can say that once the table's default has changed.
+// withPlainCollations rewrites each column's character set as a COLLATE clause, and omits it where it equals the table's. What the server
+// prints depends on whether the column has inherited its collation, and no CREATE TABLE can say that once the table's default has changed.
 func withPlainCollations(create string) string {
 	tokens, _ := Tokens(create, Mode{})
 	var charset, ofTable string
@@ -49,7 +50,7 @@ func withPlainCollations(create string) string {
 	return out.String() + create[done:]
 }
 
-// otherDefaults end the default collations that are not general_ci, by their character sets (SHOW CHARACTER SET).
+// otherDefaults maps a character set to the suffix of its default collation, where that is not general_ci (SHOW CHARACTER SET).
 var otherDefaults = map[string]string{
 	"utf8mb4": "0900_ai_ci", "latin1": "swedish_ci", "dec8": "swedish_ci", "swe7": "swedish_ci", "hp8": "english_ci", "latin5": "turkish_ci",
 	"big5": "chinese_ci", "gb2312": "chinese_ci", "gbk": "chinese_ci", "gb18030": "chinese_ci", "euckr": "korean_ci", "tis620": "thai_ci",

@@ -2,7 +2,7 @@ package sqltext
 
 import "strings"
 
-// Action is what a foreign key does to child rows, in the words of SQL. It is empty where the definition names none.
+// Action is the referential action of a foreign key, such as CASCADE. It is empty where the definition names none.
 type Action string
 
 // The actions of ON DELETE and ON UPDATE.
@@ -49,7 +49,7 @@ func ForeignKeys(create string) (keys []ForeignKey, certain bool) {
 	return keys, certain
 }
 
-// cursor is the tokens that are not read yet.
+// cursor holds the tokens that a parser has not read yet.
 type cursor []Token
 
 // foreignKey reads what follows FOREIGN KEY, up to the end of the table's item.
@@ -76,6 +76,7 @@ func (c *cursor) foreignKey() (key ForeignKey, ok bool) {
 	return key, len(key.ParentColumns) == len(key.Columns) && (c.accept(",") || c.accept(")"))
 }
 
+// accept consumes phrase if the tokens begin with it, and reports whether they did.
 func (c *cursor) accept(phrase string) bool {
 	found := Begins(*c, phrase)
 	if found {
@@ -91,7 +92,7 @@ func (c *cursor) name() (name string) {
 	return name
 }
 
-// names reads a list in parentheses. It is nil if there is none.
+// names consumes a list of names in parentheses. It returns nil if there is none.
 func (c *cursor) names() (names []string) {
 	for more := c.accept("("); more; more = c.accept(",") {
 		names = append(names, c.name())

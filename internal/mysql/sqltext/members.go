@@ -22,13 +22,14 @@ func Members(tokens []Token) (members, rest []Token) {
 	return nil, tokens
 }
 
-// ShowsMember reports whether a member in a definition has exactly these bytes, which are given in hexadecimal.
+// ShowsMember reports whether shown, an ENUM or SET member in a table definition, has exactly the bytes that digits gives in
+// hexadecimal.
 func ShowsMember(shown Token, digits string) bool {
 	member, err := hex.DecodeString(digits)
 	return err == nil && shown.Text == Member(string(member))
 }
 
-// Member quotes a member as SHOW CREATE TABLE does.
+// Member quotes an ENUM or SET member as SHOW CREATE TABLE does.
 func Member(text string) string { return "'" + memberEscapes.Replace(text) + "'" }
 
 var memberEscapes = strings.NewReplacer(`'`, `''`, `\`, `\\`, "\n", `\n`, "\r", `\r`, "\x00", `\0`)

@@ -10,7 +10,7 @@ var (
 	syntaxQuote = regexp.MustCompile(`(?s) near '.*' at line `)
 )
 
-// WithoutSecrets cuts a statement off where it may go on with a password or its hash.
+// WithoutSecrets truncates a statement at the point where a password or its hash may follow.
 func WithoutSecrets(statement string) string { return secrets.ReplaceAllString(statement, "$1 …") }
 
 // ApplierErrorWithoutSecrets is WithoutSecrets for the statement that an applier's error message quotes. It masks row values too.

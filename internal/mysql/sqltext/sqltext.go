@@ -15,7 +15,7 @@ func Identifiers(names []string, separator string) string {
 	return strings.Join(quoted, separator)
 }
 
-// Name is the name that an identifier of a statement stands for, quoted or not. Double quotes are those of ANSI_QUOTES.
+// Name returns an identifier without its backticks or ANSI_QUOTES double quotes. An unquoted one is returned unchanged.
 func Name(identifier string) string {
 	if identifier == "" || identifier[0] != '`' && identifier[0] != '"' {
 		return identifier
@@ -24,10 +24,10 @@ func Name(identifier string) string {
 	return strings.ReplaceAll(identifier[1:len(identifier)-1], quote+quote, quote)
 }
 
-// String makes a string literal. It is wrong where sql_mode has NO_BACKSLASH_ESCAPES.
+// String quotes text as an SQL string literal. It is wrong where sql_mode has NO_BACKSLASH_ESCAPES.
 func String(text string) string { return "'" + escapes.Replace(text) + "'" }
 
-// Line makes a string literal that stays on its line, for statements that people read.
+// Line quotes text as an SQL string literal with line breaks escaped, for statements that people read.
 func Line(text string) string { return "'" + lineEscapes.Replace(text) + "'" }
 
 var (

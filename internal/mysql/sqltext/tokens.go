@@ -7,7 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// Mode is what decides how the server read a statement. The zero value is a session with the default sql_mode and UTF-8.
+// Mode holds the session settings that affect how the server tokenizes a statement. The zero value is a session with the default sql_mode
+// and UTF-8.
 type Mode struct {
 	ANSIQuotes, NoBackslashEscapes bool
 	// OtherCharset says that the client's character set is not UTF-8.
@@ -49,7 +50,7 @@ func (t Token) Is(words ...string) bool {
 		slices.ContainsFunc(words, func(w string) bool { return len(w) == len(t.Text) && strings.EqualFold(w, t.Text) })
 }
 
-// Name is the name that the token stands for. It is empty for a string and for a sign.
+// Name returns the identifier that the token stands for, without quotes. It is empty for a string and for a sign.
 func (t Token) Name() string {
 	if t.Kind == Word || t.Kind == QuotedName && len(t.Text) > 1 {
 		return Name(t.Text)
@@ -68,7 +69,7 @@ func Begins(tokens []Token, phrase string) bool {
 	return true
 }
 
-// Join writes tokens as they stood, with one space for white space and comments between them.
+// Join turns tokens back into text, with one space wherever white space or a comment separated them.
 func Join(tokens []Token) string {
 	var b strings.Builder
 	for i, t := range tokens {
@@ -96,7 +97,7 @@ func Tokens(sql string, mode Mode) (tokens []Token, certain bool) {
 	return tokens, certain
 }
 
-// Head returns the first n tokens at most, and reads no further. It ends after an Unclear one, which is no keyword.
+// Head returns at most the first n tokens of a statement, and reads no further. It stops after an Unclear token, which matches no keyword.
 func Head(sql string, mode Mode, n int) (tokens []Token) {
 	for t := range Scan(sql, mode) {
 		if tokens = append(tokens, t); len(tokens) >= n || t.Kind == Unclear {
@@ -106,7 +107,7 @@ func Head(sql string, mode Mode, n int) (tokens []Token) {
 	return tokens
 }
 
-// Scan yields the tokens one by one, with an Unclear one before each place that is not certain.
+// Scan yields the tokens of a statement. It yields an Unclear token before each place that the server may have read differently.
 func Scan(sql string, mode Mode) iter.Seq[Token] {
 	return func(yield func(Token) bool) {
 		l := lexer{Mode: mode}
@@ -138,7 +139,7 @@ type lexer struct {
 	versioned bool // within /*! */
 }
 
-// next measures what sql begins with.
+// next returns the kind and length of the first token in sql, and whether the server certainly read it the same way.
 func (l *lexer) next(sql string) (kind Kind, length int, certain bool) {
 	switch c := sql[0]; {
 	case isSpace(c):
@@ -178,7 +179,7 @@ func (l *lexer) next(sql string) (kind Kind, length int, certain bool) {
 	return Sign, 1, sql[0] >= ' '
 }
 
-// quoted measures the string or name that sql begins with. One without an end takes all the rest.
+// quoted returns the length of the quoted string or name at the start of sql. An unterminated one takes all the rest.
 func quoted(sql string, escapes bool) (length int, closed bool) {
 	for i, quote := 1, sql[0]; i < len(sql); i++ {
 		switch {

@@ -19,11 +19,12 @@ var quotedValues = []*regexp.Regexp{
 	between(` near '`, `' at line `),
 }
 
+// between returns a regexp for a value that follows before, and runs up to the last after or the end of the message.
 func between(before, after string) *regexp.Regexp {
 	return regexp.MustCompile(`(?s)(` + before + `)(?:.*(` + after + `)|.*)`)
 }
 
-// quoting are the errors that quote a value in each language of lc_messages.
+// quoting lists the MySQL errors that quote a row value in every language of lc_messages.
 var quoting = []int{1062, 1292, 1366, 1586, 1761, 1762, 1859}
 
 var (
@@ -46,7 +47,7 @@ func ErrorWithoutValues(number int, message string) string {
 	return failedQuery.ReplaceAllStringFunc(message, WithoutValues)
 }
 
-// WithoutValues cuts a statement off where it may go on with the values of rows.
+// WithoutValues truncates a DML statement at the point where row values may follow.
 func WithoutValues(statement string) string {
 	if definition.MatchString(statement) {
 		return statement
@@ -54,5 +55,5 @@ func WithoutValues(statement string) string {
 	return changedRows.ReplaceAllString(statement, "$1 …")
 }
 
-// definition finds the statements in which those words are part of a trigger, a foreign key or a privilege.
+// definition matches DDL and GRANT statements, in which words such as INSERT belong to a trigger, a foreign key or a privilege.
 var definition = regexp.MustCompile(`(?i)^(Query: ')?\s*(CREATE|ALTER|DROP|GRANT|REVOKE)\b`)

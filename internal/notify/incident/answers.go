@@ -16,7 +16,7 @@ const (
 	lookCounts = 10 * time.Second
 )
 
-// AwaitsLook says that the latest call of Next held news back until the leader has looked at the servers again.
+// AwaitsLook reports whether the latest call of Next held a notification back until the leader has a newer status.
 func (f *Follow) AwaitsLook() bool { return f.awaitsLook }
 
 // summarySince returns the product's summary if the leader made it lately and not before since, and nil otherwise.
@@ -27,8 +27,8 @@ func (seen Seen) summarySince(product string, since, now time.Time) *summary.Sum
 	return seen.Chains[product].Summary
 }
 
-// holdsBack reports whether the news of a product that dates from since has to wait for a look. With settled it also waits for a look
-// at which the chain is no longer changing.
+// holdsBack reports whether a notification about an event at since must wait for a newer status of the product. With settled it also
+// waits until the chain has stopped changing.
 func (f *Follow) holdsBack(seen Seen, product string, since, now time.Time, settled bool) bool {
 	chain := seen.Chains[product]
 	if chain.Summary == nil && !seen.At.IsZero() || now.Sub(since).Abs() >= awaitLook {
@@ -41,8 +41,8 @@ func (f *Follow) holdsBack(seen Seen, product string, since, now time.Time, sett
 	return wait
 }
 
-// answered returns the message with its time, and with what a summary says of writes and loss. present may be nil. With withTask the
-// summary's task takes the place of the message's own.
+// answered adds the time to a message, and the summary's answers on whether writes work and whether any were lost. present may be nil.
+// With withTask the summary's advice replaces the message's own.
 func answered(m journal.Message, at time.Time, present *summary.Summary, withTask bool) journal.Message {
 	m.Happened = summary.Happening{At: at, Text: m.Happened}.Dated(time.Time{})
 	unknown := topology.Claimf(topology.Unknown, "The servers were not examined just now.")
@@ -56,7 +56,7 @@ func answered(m journal.Message, at time.Time, present *summary.Summary, withTas
 	return m
 }
 
-// answeredByPlan returns the message about an entry's failover or switchover with the four answers of its summary.
+// answeredByPlan adds the summary of the finished failover or switchover e to a message: events, writes, loss and advice.
 func answeredByPlan(m journal.Message, s *journal.State, e journal.Entry, present *summary.Summary) journal.Message {
 	past, own := s.Pasts()[e.Product], &e
 	for _, other := range past {
@@ -73,7 +73,7 @@ func answeredByPlan(m journal.Message, s *journal.State, e journal.Entry, presen
 	return m
 }
 
-// answeredByOpenPlan returns the message about a failover or switchover that has begun with the four answers.
+// answeredByOpenPlan adds the state of writes, the loss and the advice to a message about a running failover or switchover.
 func answeredByOpenPlan(m journal.Message, p *journal.Product) journal.Message {
 	plan := p.Open.Plan
 	m.Happened = summary.Happening{At: p.OpenedAt, Plan: plan.ID, Text: m.Happened}.Dated(time.Time{})

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// condition is something that people are told of while it is so.
+// condition is a state, such as a quarantined server, that keeps an incident open for as long as it holds.
 type condition struct {
 	about   string
 	kind    Kind
@@ -37,7 +37,7 @@ const (
 	watcherSilent = 30 * time.Second
 )
 
-// conditions are all that hold now.
+// conditions returns all conditions that hold now, from the journal and the leader's status.
 func conditions(s *journal.State, seen Seen) []condition {
 	var out []condition
 	for _, name := range s.Names() {
@@ -78,7 +78,7 @@ func conditions(s *journal.State, seen Seen) []condition {
 	return out
 }
 
-// unseen are the products that nobody can judge.
+// unseen returns the products that too few watchers can probe for a verdict.
 func unseen(seen Seen) []string {
 	var out []string
 	for name, chain := range seen.Chains {
@@ -94,7 +94,7 @@ func promotionOf(product string, kind Kind, epoch uint64) string {
 	return fmt.Sprintf("%s/%s/%d", product, kind, epoch)
 }
 
-// ofChain are the conditions that the leader sees at the servers.
+// ofChain returns the conditions of one product that come from the leader's status: alerts, a stuck plan and late backups.
 func ofChain(p journal.Product, seen Chain) []condition {
 	var out []condition
 	name := p.Chain.Product
@@ -124,9 +124,8 @@ func ofChain(p journal.Product, seen Chain) []condition {
 	return out
 }
 
-// isNews says whether a verdict is news of its own. A failover that is due and not done
-// is news of the kind Skipped, and a server in quarantine is news of the kind Quarantine. Watchers that see
-// too little concern all products at once.
+// isNews reports whether a verdict opens an Attention incident. A blocked failover has the kind Skipped instead, and a
+// quarantined server the kind Quarantine. Too few watchers' views make one incident for all products.
 func isNews(chain topology.Chain, v topology.Verdict) bool {
 	switch {
 	case due(v) || v.Rule == topology.RuleTooFewViews || v.Rule == topology.RuleServerQuarantined &&
@@ -138,7 +137,7 @@ func isNews(chain topology.Chain, v topology.Verdict) bool {
 	return v.Action == topology.Alert
 }
 
-// pageDelay is how long a verdict must last before people hear of it. Stalled writes have lasted long enough already.
+// pageDelay returns how long a verdict must last before it is notified. Stalled writes have lasted long enough already.
 func pageDelay(v topology.Verdict) time.Duration {
 	if v.Rule == topology.RuleWritesStalled {
 		return 0
@@ -146,12 +145,12 @@ func pageDelay(v topology.Verdict) time.Duration {
 	return shortWhile
 }
 
-// due says that the master is dead, and that a failover is due or waits for something.
+// due reports whether the verdict says that the master is dead, and a failover is due or blocked.
 func due(v topology.Verdict) bool {
 	return v.Action == topology.Failover || v.Row().BlocksFailover != ""
 }
 
-// certain says whether a verdict shows how the master is.
+// certain reports whether the verdict establishes the master's state, rather than waiting for more probes.
 func certain(v topology.Verdict) bool {
 	return v.Row().Name != "" && (v.Action != topology.Wait || due(v))
 }

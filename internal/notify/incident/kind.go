@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Kind is a kind of news. Append, never rename: configurations and receivers name them.
+// Kind is the category of an incident. Append, never rename: configurations and receivers name them.
 type Kind string
 
 // The kinds.
@@ -33,10 +33,10 @@ const (
 	Maintenance Kind = "maintenance"
 )
 
-// Kinds are all kinds.
+// Kinds lists all kinds of incident.
 var Kinds = []Kind{Failover, Skipped, Attention, Quarantine, Copies, Watcher, Switchover, Maintenance}
 
-// Planned says whether a person asked for what the news is about.
+// Planned reports whether incidents of this kind result from an operator's request.
 func (k Kind) Planned() bool { return k == Switchover || k == Maintenance }
 
 // The severities.
@@ -56,7 +56,7 @@ func (k Kind) severity() string {
 	return warning
 }
 
-// Seen is what the leader sees, beside the journal.
+// Seen is the leader's live status of products, watchers and disks: the input of incident detection beside the journal.
 type Seen struct {
 	// At is when it began to look.
 	At time.Time
@@ -70,10 +70,10 @@ type Seen struct {
 	LowDisks []LowDisk
 }
 
-// LowDisk is a warning of the disk of a product's server, or of a watcher if Product is empty.
+// LowDisk is a warning of low disk space on a product's server, or on a watcher if Product is empty.
 type LowDisk struct{ Product, Name, Text string }
 
-// Chain is what the leader sees of one product.
+// Chain is the leader's live status of one product.
 type Chain struct {
 	// Verdict is the present one, and Also are alerts that it hides.
 	Verdict topology.Verdict
@@ -88,7 +88,7 @@ type Chain struct {
 	Dump *Dump
 }
 
-// Dump is what is known of a dump service.
+// Dump is the latest report of a product's dump service, with its age.
 type Dump struct {
 	wire.Report
 	SilentMs int64 // since its last report, in milliseconds

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
-// Follow finds out what is new. It remembers since when conditions hold; another leader begins anew.
+// Follow detects when incidents begin and end. It keeps in memory since when each condition holds, so a new leader starts afresh.
 type Follow struct {
 	// Targets are the names of those that want to hear of a kind of news about a product.
 	Targets func(kind Kind, product string) []string
@@ -27,8 +27,7 @@ const (
 	quiet = 15 * time.Second
 )
 
-// Next returns what is to be noted in the journal, in this order. When something is not noted, the
-// rest must wait for the next call.
+// Next returns the incident updates to write to the journal, in order. If one write fails, the rest must wait for the next call.
 func (f *Follow) Next(s *journal.State, seen Seen, now time.Time) []journal.News {
 	f.awaitsLook = false
 	last := uint64(1)
@@ -87,7 +86,7 @@ func (f *Follow) Next(s *journal.State, seen Seen, now time.Time) []journal.News
 	return out
 }
 
-// open is the incident about a thing that is not over, nil when there is none.
+// open returns the unresolved incident with the key about, or nil.
 func open(s *journal.State, about string) *journal.Incident {
 	i := slices.IndexFunc(s.Incidents, func(i journal.Incident) bool { return i.About == about && i.Ended == nil })
 	if i < 0 {
@@ -96,7 +95,7 @@ func open(s *journal.State, about string) *journal.Incident {
 	return &s.Incidents[i]
 }
 
-// begin is nothing when nobody wants to hear of it.
+// begin returns the journal update that opens an incident for c, or nil if no target subscribes to it.
 func (f *Follow) begin(c condition, at time.Time, with journal.News) []journal.News {
 	targets := f.Targets(c.kind, c.product)
 	if len(targets) == 0 {
@@ -115,7 +114,7 @@ func (f *Follow) begin(c condition, at time.Time, with journal.News) []journal.N
 	return []journal.News{with}
 }
 
-// beginAnswered is begin for a condition that has held since the given time. The message gets the answers of the product's summary.
+// beginAnswered opens an incident for a condition that has held since the given time, with the product's summary in its message.
 func (f *Follow) beginAnswered(c condition, since time.Time, seen Seen, now time.Time) []journal.News {
 	if c.product == "" || c.message.Writes != nil || len(f.Targets(c.kind, c.product)) == 0 {
 		return f.begin(c, now, journal.News{})
@@ -131,8 +130,8 @@ func (f *Follow) beginAnswered(c condition, since time.Time, seen Seen, now time
 	return f.begin(c, now, journal.News{})
 }
 
-// ofEntry is what an entry of the history ends, or began and ended before anybody looked. present is the product's summary from after
-// the entry, or nil.
+// ofEntry returns the incident updates that a history entry causes: it opens an incident, ends one, or both at once. present is the
+// product's summary from after the entry, or nil.
 func (f *Follow) ofEntry(s *journal.State, e journal.Entry, present *summary.Summary) []journal.News {
 	if e.What == string(journal.HandOver) { // what the stop does to writes is told by itself
 		return nil
@@ -177,8 +176,8 @@ func (f *Follow) ofEntry(s *journal.State, e journal.Entry, present *summary.Sum
 	return out
 }
 
-// over says whether an incident whose condition does not hold is over. What was seen before it
-// began says nothing of it, and neither does a leader that cannot judge.
+// over reports whether an incident whose condition no longer holds has ended. A status from before its start is no evidence, and
+// neither is a leader without a verdict.
 func (f *Follow) over(s *journal.State, i journal.Incident, seen Seen, now time.Time) bool {
 	p := s.Products[i.Product]
 	if p == nil && i.Product != "" {
@@ -215,7 +214,7 @@ func (f *Follow) over(s *journal.State, i journal.Incident, seen Seen, now time.
 	return now.Sub(since) >= quiet
 }
 
-// latest is when the journal last told of the incident's product.
+// latest returns the time of the newest history entry about the incident's product, or the incident's start if that is later.
 func latest(s *journal.State, i journal.Incident) time.Time {
 	at := i.Began.At
 	for _, e := range s.History {

@@ -16,7 +16,7 @@ const (
 	fewTasks = 5
 )
 
-// tasks has a condition for each product that needs a person, so that no reason for that level goes untold. others are all other
+// tasks returns a condition for each product that needs an operator, so that no cause goes unreported. others are all other
 // conditions.
 func tasks(s *journal.State, seen Seen, others []condition) (out []condition) {
 	told := map[string]bool{}

@@ -23,7 +23,7 @@ func promotionBegan(plan promote.Plan) journal.Message {
 	return m
 }
 
-// promotionBeganBy is the first message about a plan that has ended already. The plan's summary says what happened.
+// promotionBeganBy returns the start message for a promotion that has already ended. The plan's summary says what happened.
 func promotionBeganBy(e journal.Entry) journal.Message {
 	if e.Result == journal.ResultSkipped {
 		return journal.Message{Subject: fmt.Sprintf("%s: a scheduled switchover from %s to %s is due", e.Product, e.From, e.To)}
@@ -36,7 +36,7 @@ func began(kind Kind, product, from, to string) journal.Message {
 		Does: fmt.Sprintf("failoverd makes %s the master. A second message follows when that is over.", to)}
 }
 
-// promotionEnded has what the plan's summary does not say: the subject, the cause, and what failoverd does next.
+// promotionEnded returns the end message of a promotion without its summary: the subject, the cause, and what failoverd does next.
 func promotionEnded(e journal.Entry) journal.Message {
 	switch {
 	case e.Result == journal.ResultOvertaken:
@@ -122,7 +122,7 @@ func watcherMissing(leader, id string) journal.Message {
 		Do:       "Start it again on its machine: `systemctl start failoverd-watcher`. `failoverd watchers` shows all."}
 }
 
-// late is one thing about the copies of a product.
+// late is one problem with a product's backups: its key and its message.
 type late struct {
 	about   string
 	message journal.Message
@@ -169,7 +169,7 @@ func lateCopies(product string, d Dump) []late {
 	return out
 }
 
-// ending is what to say when an incident is over by itself.
+// ending returns the message for an incident that has ended by itself.
 func ending(s *journal.State, i journal.Incident, seen Seen, now time.Time) journal.Message {
 	m, p := journal.Message{Subject: "over: " + i.Began.Subject}, s.Products[i.Product]
 	if p == nil {
@@ -189,7 +189,7 @@ func ending(s *journal.State, i journal.Incident, seen Seen, now time.Time) jour
 	return answered(m, now, present, false)
 }
 
-// filled puts the names into the commands of a rule.
+// filled replaces PRODUCT and SERVER in a rule's advice by the real names.
 func filled(do, product, server string) string {
 	do = strings.ReplaceAll(do, "PRODUCT", product)
 	if server != "" {
@@ -198,7 +198,7 @@ func filled(do, product, server string) string {
 	return do
 }
 
-// sentence makes one of what may be the middle of one.
+// sentence trims text, cuts it to textMost bytes, and ends it with a full stop if it has no final punctuation.
 func sentence(text string) string {
 	text = strings.TrimSpace(text)
 	if len(text) > textMost {
@@ -210,5 +210,5 @@ func sentence(text string) string {
 	return text + "."
 }
 
-// textMost bounds a text, in bytes: the journal keeps it.
+// textMost limits the length of a message's text, because the journal stores it.
 const textMost = 1000

@@ -116,8 +116,7 @@ func (b *bucket) GetRange(ctx context.Context, key string, offset, size int64) (
 	return o.Body, err
 }
 
-// read asks again when the connection breaks in the midst of the body, which the
-// SDK leaves to its caller.
+// read sends a GetObject, and repeats it if the connection breaks during the body, which the SDK does not do.
 func (b *bucket) read(ctx context.Context, in *s3.GetObjectInput, what string) (o object.Object, err error) {
 	for try := 1; ; try++ {
 		var broke bool
@@ -127,8 +126,7 @@ func (b *bucket) read(ctx context.Context, in *s3.GetObjectInput, what string) (
 	}
 }
 
-// readOnce says whether the body broke off before its end. The size of an object is
-// known, and its time is given, only when its header is there.
+// readOnce sends one GetObject. broke reports that the body ended early. The timeout is extended once the header gives the size.
 func (b *bucket) readOnce(ctx context.Context, in *s3.GetObjectInput, what string) (o object.Object, broke bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -155,10 +153,10 @@ func (b *bucket) head(ctx context.Context, key string) (*s3.HeadObjectOutput, er
 	return b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + key)})
 }
 
-// maxGuess bounds what is allocated because a header says that so much will come.
+// maxGuess limits the buffer that is allocated from a response's Content-Length.
 const maxGuess = 64 << 20
 
-// floorRate is the slowest transfer that is not given up, bytes per second.
+// floorRate is the slowest transfer rate that does not time out.
 const floorRate = 512 << 10
 
 // timeoutFor is how long a call that carries size bytes may take.
@@ -181,7 +179,7 @@ func (b *bucket) Put(ctx context.Context, key string, body []byte, cond object.C
 	return etag, err
 }
 
-// put sends the condition as it is.
+// put sends one PutObject with cond unchanged, whatever the store's dialect.
 func (b *bucket) put(ctx context.Context, key string, body []byte, cond object.Condition) (*s3.PutObjectOutput, error) {
 	in := &s3.PutObjectInput{
 		Bucket: &b.name, Key: aws.String(b.prefix + key),
@@ -265,8 +263,8 @@ func (b *bucket) Delete(ctx context.Context, key string) error {
 	return nil
 }
 
-// failed puts S3's answer under the sentinel a caller branches on. The error
-// codes are those of the API reference, "Error responses".
+// failed translates an S3 error to the sentinel errors of package object. The error codes are those of the API reference, "Error
+// responses".
 func (b *bucket) failed(ctx context.Context, what string, err error) error {
 	var api smithy.APIError
 	var answer *awshttp.ResponseError
@@ -312,8 +310,7 @@ func (b *bucket) failed(ctx context.Context, what string, err error) error {
 	}
 }
 
-// refusal is an answer without the number that each request has, so that the same one
-// again reads the same, and is logged once.
+// refusal is an S3 error response without its request ID, so that a repeated error has the same text and is logged once.
 type refusal struct {
 	text string
 	err  error
@@ -322,8 +319,7 @@ type refusal struct {
 func (r *refusal) Error() string { return r.text }
 func (r *refusal) Unwrap() error { return r.err }
 
-// isNetwork tells a request that got no answer from one that was never sent,
-// for want of credentials, say.
+// isNetwork reports whether a request got no response, as opposed to never being sent (for lack of credentials, say).
 func isNetwork(err error) bool {
 	var sent *smithy.OperationError
 	var request *awshttp.ResponseError

@@ -28,8 +28,7 @@ import (
 // most 10,000 of them (user guide, "Amazon S3 multipart upload limits").
 const partBytes = 8 << 20
 
-// partBuffers keeps the memory of parts: an upload holds two, one that is filled
-// while the other is sent.
+// partBuffers is a pool of part buffers. An upload holds two, and fills one while the other is sent.
 var partBuffers = sync.Pool{New: func() any { return new([partBytes]byte) }}
 
 // bucketUpload is an object.Upload: a multipart upload, or, when all of it fits in
@@ -75,7 +74,7 @@ func (u *bucketUpload) Write(ctx context.Context, p []byte) error {
 	return ctx.Err()
 }
 
-// send starts to send the part once the one before has arrived.
+// send waits for the previous part, then uploads the buffered part in the background.
 func (u *bucketUpload) send(ctx context.Context) error {
 	if err := u.wait(); err != nil {
 		return err
@@ -114,7 +113,7 @@ func (u *bucketUpload) refusesSHA256(err error) bool {
 	return !u.md5 && hasStatus(err, http.StatusNotImplemented)
 }
 
-// beginWithMD5 begins the upload anew, for the kind of checksum is fixed at its beginning.
+// beginWithMD5 restarts the multipart upload with MD5 checksums. The checksum type cannot change after an upload has begun.
 func (u *bucketUpload) beginWithMD5(ctx context.Context) error {
 	if u.id != "" {
 		_ = u.b.Discard(ctx, object.Unfinished{Key: u.key, ID: u.id}) // it is empty, and a sweep ends it too
@@ -123,7 +122,7 @@ func (u *bucketUpload) beginWithMD5(ctx context.Context) error {
 	return u.b.again(ctx, func() error { return u.begin(ctx) })
 }
 
-// wait returns the outcome of the part under way, or of one before that failed.
+// wait waits for the part that is being sent, and returns its error or that of an earlier part.
 func (u *bucketUpload) wait() error {
 	if u.sent == nil {
 		return u.broken
@@ -154,7 +153,7 @@ func (u *bucketUpload) begin(ctx context.Context) error {
 	return nil
 }
 
-// sendPart fills in what the completion must say of the part.
+// sendPart uploads one part, and stores its ETag and checksum in part for CompleteMultipartUpload.
 func (u *bucketUpload) sendPart(ctx context.Context, part *types.CompletedPart, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, u.b.timeoutFor(int64(len(body))))
 	defer cancel()
@@ -180,7 +179,7 @@ func (u *bucketUpload) sendPart(ctx context.Context, part *types.CompletedPart, 
 	return nil
 }
 
-// again repeats what the store gave no usable answer to, for the time of Options.Persist.
+// again repeats do after object.ErrUnavailable, for as long as Options.Persist.
 func (b *bucket) again(ctx context.Context, do func() error) error {
 	began := time.Now()
 	backoff := retry.Backoff{First: maxBackoff, Max: 16 * maxBackoff}
@@ -222,8 +221,8 @@ func (u *bucketUpload) Commit(ctx context.Context, cond object.Condition) error 
 	return u.b.again(ctx, func() error { return u.confirm(ctx) })
 }
 
-// confirm looks for the object. A store that was killed while it joined the parts may answer the repeated request with
-// success, and have none.
+// confirm checks that the completed object exists. A store that was killed while it joined the parts may report success for the
+// repeated request, without having the object.
 func (u *bucketUpload) confirm(ctx context.Context) error {
 	_, err := u.b.head(ctx, u.key)
 	switch {
@@ -334,7 +333,7 @@ func checksum(sum [sha256.Size]byte) *string {
 	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
 }
 
-// presummed spares the SDK from hashing the body once more for the signature.
+// presummed gives the SDK the body's SHA-256, so that it does not hash the body again for the signature.
 func presummed(sum [sha256.Size]byte) func(*s3.Options) {
 	known := middleware.FinalizeMiddlewareFunc("KnownPayloadHash", func(
 		ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler,

@@ -49,13 +49,13 @@ func (b *bucket) Deleted(ctx context.Context, prefix string) ([]object.Deleted, 
 	return out, nil
 }
 
-// versions are those of one key, the newest first, as S3 lists them.
+// versions holds the versions and delete markers of one key, newest first, as S3 lists them.
 type versions struct {
 	written []types.ObjectVersion
 	markers []types.DeleteMarkerEntry
 }
 
-// deleted says whether something else than the first version is what a reader gets.
+// deleted returns the key as an object.Deleted, and reports whether its first version is hidden by a delete marker or other content.
 func (v *versions) deleted(key string) (d object.Deleted, is bool) {
 	if len(v.written) == 0 {
 		return d, false
@@ -85,8 +85,8 @@ func (b *bucket) versionsPage(ctx context.Context, pages *s3.ListObjectVersionsP
 	return pages.NextPage(ctx)
 }
 
-// Undelete implements object.Keeper. What was written over the object may be locked like it, and stays; then
-// a copy of the first version goes in front of it.
+// Undelete implements object.Keeper. It removes the delete markers and later versions. If a later version is locked, it copies the first
+// version on top instead.
 func (b *bucket) Undelete(ctx context.Context, d object.Deleted) error {
 	for _, marker := range d.Markers {
 		if err := b.removeVersion(ctx, d.Key, marker); err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// dialect is where a store was found to differ from Amazon S3.
+// dialect records how a store was found to differ from Amazon S3.
 type dialect struct {
 	// bareETags says that If-Match of a write must have no quotation marks, as at Ceph's gateway and DigitalOcean Spaces.
 	bareETags atomic.Bool
@@ -63,7 +63,7 @@ func (b *bucket) hasETag(ctx context.Context, key, etag string) (bool, error) {
 	return aws.ToString(out.ETag) == etag, nil
 }
 
-// comparesOnlyBareETags tries If-Match on an object that nobody else writes.
+// comparesOnlyBareETags tests, on a scratch object, whether the store honours If-Match only with an unquoted ETag.
 func (b *bucket) comparesOnlyBareETags(ctx context.Context) (bool, error) {
 	key, unlocked := examinedPrefix+randomName()+"-etag", b.withLock(Lock{})
 	first, err := unlocked.put(ctx, key, []byte("first"), object.Always)

@@ -119,8 +119,7 @@ func (d *dir) List(ctx context.Context, prefix string) ([]object.Entry, error) {
 	return entries, nil
 }
 
-// walk visits every file whose path, taken for a key, starts with prefix; of files
-// whose name starts with a dot, the path without it.
+// walk visits every file whose key starts with prefix. The leading dot of a hidden file's name is not part of its key.
 func (d *dir) walk(ctx context.Context, prefix string, visit func(key string, file fs.DirEntry) error) error {
 	return filepath.WalkDir(d.root, func(path string, file fs.DirEntry, err error) error {
 		if err := ctx.Err(); err != nil {
@@ -160,8 +159,7 @@ func (d *dir) walk(ctx context.Context, prefix string, visit func(key string, fi
 	})
 }
 
-// Delete implements object.Store. Directories that it leaves empty go too: there
-// would be one for each snapshot that ever was.
+// Delete implements object.Store. It also removes directories that become empty, or one would remain for every past snapshot.
 func (d *dir) Delete(ctx context.Context, key string) error {
 	if err := object.CheckKey(key); err != nil {
 		return err
@@ -226,8 +224,8 @@ func syncDir(path string) error {
 	return opened.Sync()
 }
 
-// notThere also covers a key below another object, "a/b" where "a" is a file,
-// and a key that is only other keys' first segments.
+// notThere reports whether a file error means that the object does not exist. That includes "a/b" where "a" is a file, and a key that is
+// a directory.
 func notThere(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.EISDIR)
 }

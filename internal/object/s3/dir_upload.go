@@ -23,7 +23,7 @@ type dirUpload struct {
 	file *os.File
 }
 
-// unfinishedName is the key's last segment, a random number and this ending, behind a dot.
+// unfinishedName matches an upload's temporary file name, without its leading dot: the key's last segment, a random ID and ".part".
 var unfinishedName = regexp.MustCompile(`^(.+)\.([0-9a-f]{16})\.part$`)
 
 // Upload implements object.Store.
@@ -105,7 +105,7 @@ func (u *dirUpload) commit(ctx context.Context, cond object.Condition) error {
 	return syncDir(filepath.Dir(path))
 }
 
-// holds decides the condition, and reads the object only if its content matters.
+// holds reports whether the object at key meets cond. It reads the content only for IfMatch.
 func (d *dir) holds(ctx context.Context, key string, cond object.Condition) (bool, error) {
 	if _, asked := cond.Match(); asked {
 		o, err := d.Get(ctx, key)
@@ -129,7 +129,7 @@ func (u *dirUpload) Abort(context.Context) error {
 	return nil
 }
 
-// remove does nothing after a commit: the file is not under this name any more.
+// remove deletes the temporary file. After a commit it does nothing, because the file was renamed.
 func (u *dirUpload) remove() error {
 	u.file.Close() // what it holds is of no use
 	if err := os.Remove(u.file.Name()); err != nil && !notThere(err) {

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Examination is what a store can do, and what these credentials may do there.
+// Examination is the result of Examine: the features that a store supports, and the permissions that the credentials have.
 type Examination struct {
 	// Unusable is why nothing else was tried, nil when the store answers.
 	Unusable error
@@ -32,13 +32,13 @@ type Examination struct {
 	head string
 }
 
-// Finding is the answer to a question.
+// Finding says whether a store supports one feature, and if not, why.
 type Finding struct {
 	Answer Answer `json:"answer"`
 	Why    string `json:"why,omitempty"` // of another answer than Yes
 }
 
-// Answer is one of three.
+// Answer is Yes, No or Unknown.
 type Answer string
 
 // The answers. Unknown is what these credentials cannot find out.
@@ -51,8 +51,8 @@ const (
 // examinedPrefix is where Examine writes: the watchers' policy lets them remove objects there alone.
 const examinedPrefix = "selftest/check-"
 
-// Examine tries what the roles do in a store. It writes only below selftest/ and removes what it wrote. In a bucket with
-// versions it removes those too, as far as it may. With options.Lock it locks one small object for a minute, which stays.
+// Examine tests the features and permissions that each Role needs from a store. It writes only below selftest/, and removes what it wrote,
+// including versions if it may. With options.Lock it locks one small object for a minute, which stays.
 func Examine(ctx context.Context, rawURL string, options Options) Examination {
 	l, err := parse(rawURL)
 	if err == nil && l.dir != "" {
@@ -95,7 +95,7 @@ func Examine(ctx context.Context, rawURL string, options Options) Examination {
 	return e
 }
 
-// Missing are the permissions that a role lacks, and what else keeps it from its work.
+// Missing returns the permissions and store features that a role needs and lacks. locks says that objectLock is configured.
 func (e Examination) Missing(role Role, locks bool) []string {
 	if e.Unusable != nil {
 		return []string{"the store cannot be used"}
@@ -137,7 +137,7 @@ func (e Examination) Missing(role Role, locks bool) []string {
 	return out
 }
 
-// writes tries what needs an object of its own. It leaves the one at key.
+// writes tests writes, reads, conditions, ranges and multipart uploads. It leaves a test object at key.
 func (e *Examination) writes(ctx context.Context, store object.Store, key string) {
 	untried := func(why string) {
 		e.Conditions, e.Ranges, e.Parts = Finding{Unknown, why}, Finding{Unknown, "it was not tried"}, Finding{Unknown, "it was not tried"}
@@ -174,7 +174,7 @@ func testConditions(ctx context.Context, store object.Store, key string) error {
 	return nil
 }
 
-// outcome is the finding of a test.
+// outcome turns a test's error into a Finding: Yes for nil, Unknown if the store is unavailable, and otherwise No.
 func outcome(err error) Finding {
 	switch {
 	case err == nil:
@@ -185,7 +185,7 @@ func outcome(err error) Finding {
 	return Finding{No, err.Error()}
 }
 
-// uploads lists the unfinished uploads, begins one and gives it up.
+// uploads tests the permissions to list and abort multipart uploads.
 func (e *Examination) uploads(ctx context.Context, b *bucket, key string) {
 	_, err := b.Unfinished(ctx, key)
 	e.finding("s3:ListBucketMultipartUploads", err)
@@ -196,7 +196,7 @@ func (e *Examination) uploads(ctx context.Context, b *bucket, key string) {
 	e.finding("s3:AbortMultipartUpload", b.Discard(ctx, object.Unfinished{Key: key, ID: u.id}))
 }
 
-// versions finds out whether the bucket keeps them, and whether an old one may be read.
+// versions tests whether the bucket has versioning, and whether an old version may be read.
 func (e *Examination) versions(ctx context.Context, b *bucket, key string) Finding {
 	ids, err := b.versionsOf(ctx, key)
 	if e.refused("s3:ListBucketVersions", err) {
@@ -217,7 +217,7 @@ func (e *Examination) versions(ctx context.Context, b *bucket, key string) Findi
 	return versioning(ids[0])
 }
 
-// versioning is what the version ID of a new object says of its bucket.
+// versioning tells from a new object's version ID whether its bucket has versioning.
 func versioning(id string) Finding {
 	if !isVersion(id) {
 		return Finding{No, "the bucket keeps no versions"}
@@ -225,7 +225,7 @@ func versioning(id string) Finding {
 	return Finding{Answer: Yes}
 }
 
-// versionsOf are the identifiers of all versions and delete markers of the objects that begin with key.
+// versionsOf returns the IDs of all versions and delete markers of one key.
 func (b *bucket) versionsOf(ctx context.Context, key string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
@@ -262,7 +262,7 @@ func (e *Examination) removeVersions(ctx context.Context, b *bucket, key string)
 	}
 }
 
-// refused notes that a permission is missing, if that is what the error says.
+// refused reports whether err is an access denial, and if so records the permission as missing.
 func (e *Examination) refused(permission string, err error) bool {
 	if !isDenied(err) {
 		return false
@@ -271,6 +271,7 @@ func (e *Examination) refused(permission string, err error) bool {
 	return true
 }
 
+// finding records the result of a call that needs permission, and returns it as a Finding.
 func (e *Examination) finding(permission string, err error) Finding {
 	switch {
 	case err == nil:
@@ -286,12 +287,12 @@ func (e *Examination) finding(permission string, err error) Finding {
 // AccessDenied, and only the message tells them apart.
 var kmsAction = regexp.MustCompile(`\bkms:[A-Z][A-Za-z]+`)
 
-// lacking is the permission that a refusal of this action asks for.
+// lacking returns the permission that an access denial asks for: the KMS action in its message, or else action.
 func lacking(action string, err error) string {
 	return cmp.Or(kmsAction.FindString(err.Error()), action)
 }
 
-// denial says what is missing, and what the store said.
+// denial returns a text with the missing permission and the store's response.
 func denial(action string, err error) string {
 	if said, is := errors.AsType[*refusal](err); is {
 		return lacking(action, err) + " is missing (" + said.text + ")"
@@ -299,7 +300,7 @@ func denial(action string, err error) string {
 	return action + " is missing"
 }
 
-// isDenied says whether credentials that the store knows may not do this.
+// isDenied reports whether err is S3's AccessDenied or a file permission error.
 func isDenied(err error) bool {
 	return hasCode(err, "AccessDenied") || errors.Is(err, fs.ErrPermission)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
-// noncurrentDays is for how long, at least, the printed rules let deleted backups be brought back.
+// noncurrentDays is the minimum number of days for which the suggested lifecycle rules keep deleted backups recoverable.
 const noncurrentDays = 7
 
 // backupsPrefix is where the backups of all products are.
@@ -57,7 +57,7 @@ func (e *Examination) lifecycle(ctx context.Context, b *bucket) Finding {
 	return Finding{Answer: Yes}
 }
 
-// coverage is what lifecycle rules do below a prefix.
+// coverage says what a bucket's lifecycle rules expire below a prefix.
 type coverage struct {
 	// versions and markers say that noncurrent versions and delete markers of all objects expire.
 	versions, markers bool

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// withLock returns the same bucket, whose writes get another lock.
+// withLock returns a copy of the bucket whose writes use this Object Lock retention.
 func (b *bucket) withLock(lock Lock) *bucket {
 	other := *b
 	other.lock = lock

@@ -38,10 +38,9 @@ type Options struct {
 	HTTPClient *http.Client
 }
 
-// Lock is the retention that objects get with which they are written (Amazon S3 user guide,
-// "Locking objects with Object Lock"). It needs a bucket with versions and object lock. A
-// Delete then leaves the object's version behind, unseen; a lifecycle rule of the
-// bucket for noncurrent versions has to remove it when its time has passed.
+// Lock is the retention that new objects get (Amazon S3 user guide, "Locking objects with Object Lock"). It needs a bucket with versioning
+// and Object Lock. Delete then only hides the object's version; a lifecycle rule for noncurrent versions must remove it after the
+// retention.
 type Lock struct {
 	// Mode is "governance", "compliance" or empty.
 	Mode string
@@ -65,7 +64,7 @@ func (l Lock) check() error {
 	return fmt.Errorf("object lock: mode %q is neither governance nor compliance", l.Mode)
 }
 
-// until says for how long an object that is written at now is locked; mode is empty if it is not.
+// until returns the lock mode and expiry for an object written at now. mode is empty if the object is not locked.
 func (l Lock) until(key string, now time.Time) (mode string, until time.Time) {
 	if l.Mode == "" || l.Of != nil && !l.Of(key) {
 		return "", time.Time{}
@@ -128,6 +127,7 @@ func CheckURL(rawURL string) error {
 	return err
 }
 
+// location is a parsed store URL.
 type location struct {
 	dir string // of a file URL; empty for S3
 

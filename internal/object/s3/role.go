@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// Role is somebody who works with a store, and the least that they need there.
+// Role is a kind of user of a store, such as a watcher or a dump service, with the least permissions that it needs.
 type Role struct {
 	// Name is the role's in commands, Who in the manual.
 	Name, Who string
 	Needs     []Permission
 }
 
-// Permission is one of S3's actions.
+// Permission is an S3 action and the objects that it applies to.
 type Permission struct {
 	Action string
 	// Below says on which objects: a path below the store's prefix. Empty: on the bucket.
@@ -29,8 +29,8 @@ const (
 	publishedProducts = "products/*"
 )
 
-// Roles are all, in the order of the manual. TestThePermissionsOfTheManualAreEnough has each
-// role work with these alone.
+// Roles lists all roles in the order of the manual. TestThePermissionsOfTheManualAreEnough checks that each works with only these
+// permissions.
 var Roles = []Role{
 	{"watcher", "watcher", slices.Concat(on("*", "GetObject", "PutObject"), on("selftest/*", "DeleteObject"), on("", "ListBucket"))},
 	{"follower", "web server", append(on(publishedConfig, "GetObject"), on(publishedProducts, "GetObject")...)},
@@ -43,6 +43,7 @@ var Roles = []Role{
 
 var restores = append(on("*", "GetObject"), on("", "ListBucket")...)
 
+// on returns a Permission for each S3 action on the objects at below, or on the bucket if below is empty.
 func on(below string, actions ...string) []Permission {
 	var out []Permission
 	for _, action := range actions {
@@ -87,7 +88,7 @@ func (r Role) ForProduct(backups, config string) (Role, error) {
 // DumpSelfTests is the prefix below which dump services test a store.
 const DumpSelfTests = "selftest/dump-"
 
-// statement is one of an IAM policy (IAM user guide, "IAM JSON policy element reference").
+// statement is a statement of an IAM policy (IAM user guide, "IAM JSON policy element reference").
 type statement struct {
 	Effect   string
 	Action   []string

@@ -14,7 +14,7 @@ func SameStore(a, b string) bool {
 	return a == b || errA == nil && errB == nil && first.canonical() == second.canonical()
 }
 
-// canonical returns the location without what only says how it is reached.
+// canonical returns the location in a form for comparison: without region and pathStyle, and with a normalized endpoint.
 func (l location) canonical() location {
 	if l.dir != "" {
 		return location{dir: path.Clean(l.dir)}

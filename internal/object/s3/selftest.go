@@ -14,10 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// ErrUnsafe says that the store does not keep the conditions of its writes, so
-// that nothing stops two watchers from overwriting each other's config. It is a
-// reason to refuse to start; object.ErrUnavailable, from a store that is merely
-// away, is not.
+// ErrUnsafe says that the store does not enforce conditional writes, so two watchers could overwrite each other's config. It is a
+// reason to refuse to start; object.ErrUnavailable is not.
 var ErrUnsafe = errors.New("object store is not safe to publish to")
 
 // racers is how many writers the self test lets race for one object.
@@ -31,7 +29,7 @@ func SelfTest(ctx context.Context, store object.Store, prefix string) error {
 	return selfTest(ctx, store, prefix, testCreate, testReplace, testRace, testMissing, testList, testDelete)
 }
 
-// SelfTestCopies also tries what copies need: uploads in parts, removal, and the store's object lock if it has one.
+// SelfTestCopies is SelfTest plus what backups need: multipart uploads, and Object Lock if it is configured.
 func SelfTestCopies(ctx context.Context, store object.Store, prefix string) error {
 	return selfTest(ctx, store, prefix, testCreate, testReplace, testRace, testMissing, testList, testDelete, testAbort, testParts, testLock)
 }
@@ -53,7 +51,8 @@ func selfTest(ctx context.Context, store object.Store, prefix string, steps ...f
 	return nil
 }
 
-// need adds to an answer that refuses what a person has to change.
+// need adds advice to a store's error: the missing permission after AccessDenied, or that the store is unsupported after HTTP
+// 501.
 func need(permission string, err error) error {
 	switch {
 	case hasCode(err, "AccessDenied"):
@@ -64,7 +63,8 @@ func need(permission string, err error) error {
 	return err
 }
 
-// testMissing runs after objects could be read: S3 reports a missing object as such only to accounts that may list.
+// testMissing checks that a missing object is reported as not found, which S3 does only for accounts that may list. It runs after reads are
+// known to work.
 func testMissing(ctx context.Context, store object.Store, key string) error {
 	_, err := store.Get(ctx, key+"-missing")
 	switch {
@@ -138,6 +138,7 @@ func testRange(ctx context.Context, store object.Store, key string, offset int64
 	return nil
 }
 
+// testCreate checks that If-None-Match creates an object and never overwrites one.
 func testCreate(ctx context.Context, store object.Store, key string) error {
 	first := []byte("first")
 	if _, err := store.Put(ctx, key, first, object.IfAbsent); err != nil {
@@ -152,6 +153,7 @@ func testCreate(ctx context.Context, store object.Store, key string) error {
 		"two watchers could each publish a first config, and history could be rewritten")
 }
 
+// testReplace checks that If-Match accepts the current ETag and refuses an old one.
 func testReplace(ctx context.Context, store object.Store, key string) error {
 	o, err := store.Get(ctx, key)
 	if err != nil {
@@ -178,6 +180,7 @@ func testReplace(ctx context.Context, store object.Store, key string) error {
 		"a leader that lost its office could send clients back to the old master")
 }
 
+// testRace checks that at most one of several concurrent If-Match writes succeeds.
 func testRace(ctx context.Context, store object.Store, key string) error {
 	o, err := store.Get(ctx, key)
 	if err != nil {
@@ -207,6 +210,7 @@ func testRace(ctx context.Context, store object.Store, key string) error {
 	return nil
 }
 
+// mustConflict returns nil if err is object.ErrConflict, and ErrUnsafe with the fault and its risk if the write succeeded.
 func mustConflict(err error, wrong, risk string) error {
 	if err == nil {
 		return unsafe(wrong, risk)

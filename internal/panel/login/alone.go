@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// Alone has the sessions of a panel that runs on a person's own machine, in memory.
+// Alone is the in-memory session store of a panel that runs on the user's own machine.
 type Alone struct {
 	mu    sync.Mutex
 	state *journal.State
@@ -19,7 +19,7 @@ type Alone struct {
 // Forever is the length of a session that lasts as long as the process.
 const Forever = 365 * 24 * time.Hour
 
-// NewAlone returns Alone with one link that opens the session for so long, and the path of that link.
+// NewAlone returns a session store with one login link, and that link's path. The link opens session for the duration lasts.
 func NewAlone(session journal.Session, lasts time.Duration) (a *Alone, path string) {
 	a = &Alone{state: journal.New()}
 	secret := rand.Text()
@@ -37,14 +37,14 @@ func (a *Alone) do(v journal.SessionChange) error {
 	return a.state.Do(0, journal.Command{At: time.Now(), SessionChange: &v})
 }
 
-// Sessions are for Options.Sessions.
+// Sessions returns the stored sessions. It serves as Options.Sessions.
 func (a *Alone) Sessions() []journal.Session {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.state.Sessions
 }
 
-// OpenSession implements Watchers.
+// OpenSession redeems the login link, and stores the new session.
 func (a *Alone) OpenSession(_ context.Context, ask api.SessionRequest) (api.PanelSession, error) {
 	if err := a.do(journal.SessionChange{Session: &ask.Session, Used: ask.Used}); err != nil {
 		return api.PanelSession{}, &api.Error{Code: api.Stale, Message: err.Error()}
@@ -53,7 +53,7 @@ func (a *Alone) OpenSession(_ context.Context, ask api.SessionRequest) (api.Pane
 	return api.SessionOf(sessions[len(sessions)-1]), nil
 }
 
-// EndSession implements Watchers.
+// EndSession removes the session with this ID.
 func (a *Alone) EndSession(_ context.Context, id string) error {
 	return a.do(journal.SessionChange{End: id})
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// claims are what a provider says of a person.
+// claims holds the OpenID Connect claims about a user.
 type claims map[string]any
 
-// values returns the texts of a claim. A name with dots that is not a claim itself leads into nested ones, as realm_access.roles.
+// values returns the string values of a claim. A dotted name that is no claim itself selects a nested one, as in realm_access.roles.
 func (c claims) values(name string) []string {
 	switch claim := c[name].(type) {
 	case string:
@@ -38,13 +38,13 @@ func (c claims) values(name string) []string {
 	return nil
 }
 
-// verified reports whether the provider says that it has checked a claim, as in email_verified. Some send a text for the boolean.
+// verified returns the value of the claim name_verified, and whether it is present. Some providers send the boolean as a string.
 func (c claims) verified(name string) (yes, said bool) {
 	value, said := c[name+"_verified"]
 	return value == true || value == "true", said
 }
 
-// name returns what the history calls the person. An address that is known to be unverified may be somebody else's.
+// name returns the user's name for the history, or else subject. It skips an unverified address, which may be somebody else's.
 func (c claims) name(subject string) string {
 	for _, claim := range []string{"email", "preferred_username", "name"} {
 		verified, said := c.verified(claim)
@@ -55,14 +55,14 @@ func (c claims) name(subject string) string {
 	return subject
 }
 
-// notAllowed says to a person who was recognized why the panel stays closed. found is for the log alone.
+// notAllowed explains to an authenticated user why access is denied. found is only for the log.
 type notAllowed struct{ name, why, found string }
 
 func (n notAllowed) message() string { return n.name + " may not use this panel: " + n.why }
 
 func (n notAllowed) Error() string { return n.message() + " " + n.found }
 
-// sessionOf is the session that the claims of a person give: the first grant that fits counts.
+// sessionOf returns a session with the role of the first grant that matches the user's claims, or an error if none matches.
 func (p *Provider) sessionOf(subject string, c claims, now time.Time) (journal.Session, error) {
 	name, values := c.name(subject), c.values(p.Claim)
 	verified, said := c.verified(p.Claim)

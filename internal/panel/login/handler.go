@@ -22,16 +22,16 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// StaticPath is where the panel has what needs no login: styles, scripts and icons.
+// StaticPath is the URL prefix of the files that need no login: styles, scripts and icons.
 const StaticPath = "/static/"
 
-// Watchers opens and ends sessions; api.Client does it.
+// Watchers opens and ends login sessions. api.Client implements it.
 type Watchers interface {
 	OpenSession(ctx context.Context, ask api.SessionRequest) (api.PanelSession, error)
 	EndSession(ctx context.Context, id string) error
 }
 
-// Options of a Handler.
+// Options configures the login handler that New returns.
 type Options struct {
 	// Sessions are those of the journal, as this watcher has it.
 	Sessions func() []journal.Session
@@ -43,7 +43,7 @@ type Options struct {
 	Now func() time.Time
 }
 
-// handler lets people in to the next handler.
+// handler is the HTTP middleware that passes only authenticated requests to next.
 type handler struct {
 	Options
 	next   http.Handler
@@ -73,7 +73,7 @@ func New(next http.Handler, o Options) http.Handler {
 	return guarded(mux)
 }
 
-// guarded says what pages may do in a browser: use what comes from here, and nothing else.
+// guarded adds the security headers to each response. Their content security policy allows only same-origin resources.
 func guarded(next http.Handler) http.Handler {
 	policy := strings.Join([]string{"default-src 'none'", "script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'",
 		"font-src 'self'", "manifest-src 'self'", "form-action 'self'", "base-uri 'none'", "frame-ancestors 'none'"}, "; ")
@@ -90,7 +90,7 @@ func guarded(next http.Handler) http.Handler {
 	})
 }
 
-// ask passes on the requests of people who are logged in.
+// ask passes an authenticated request on to the panel, and answers any other with the login page or a redirect to it.
 func (h *handler) ask(w http.ResponseWriter, r *http.Request) {
 	person, known := h.recognize(r)
 	if known {
@@ -115,7 +115,7 @@ func (h *handler) ask(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// loginFor is the address of the login that leads back to a page, which may be nil.
+// loginFor returns the URL of the login page that redirects back to page afterwards. page may be nil.
 func loginFor(page *url.URL) string {
 	if page == nil || page.Path == "" || page.Path == "/" {
 		return "/login"
@@ -123,10 +123,10 @@ func loginFor(page *url.URL) string {
 	return "/login?next=" + url.QueryEscape(page.RequestURI())
 }
 
-// lookAgain is how often an open page's session is looked for.
+// lookAgain is how often a long-running request checks that its session still exists.
 const lookAgain = time.Second
 
-// endWith ends a request when its session has ended: an open page listens for hours.
+// endWith cancels a request when its session ends, because a page's event stream stays open for hours.
 func (h *handler) endWith(ctx context.Context, end context.CancelFunc, r *http.Request) {
 	for again := time.NewTicker(lookAgain); ; {
 		select {
@@ -141,7 +141,7 @@ func (h *handler) endWith(ctx context.Context, end context.CancelFunc, r *http.R
 	}
 }
 
-// recognize returns the person behind a request.
+// recognize returns the user that the request's client certificate or session cookie identifies.
 func (h *handler) recognize(r *http.Request) (Person, bool) {
 	switch who := pki.Identify(r.TLS); who.Role { // the watcher's API has refused a revoked certificate before
 	case pki.RoleOperator, pki.RoleWatcher:
@@ -166,7 +166,7 @@ func (h *handler) recognize(r *http.Request) (Person, bool) {
 	return Person{}, false
 }
 
-// cookieName begins with __Host- where the browser then holds the cookie to this host and to TLS.
+// cookieName returns the session cookie's name. With TLS it has the prefix __Host-, which binds the cookie to this host and to TLS.
 func cookieName(r *http.Request) string {
 	if r.TLS == nil {
 		return "failoverd"
@@ -183,7 +183,7 @@ func setCookie(w http.ResponseWriter, r *http.Request, value string, until time.
 	http.SetCookie(w, cookie)
 }
 
-// enter uses a link up. It takes a form: programs that look at links in messages would use it up otherwise.
+// enter logs a user in with a one-time link. It needs a POST, because link previews in chat programs would use up a GET.
 func (h *handler) enter(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 10<<10)
 	if err := r.ParseForm(); err != nil {
@@ -197,7 +197,7 @@ func (h *handler) enter(w http.ResponseWriter, r *http.Request) {
 	h.open(w, r, api.SessionRequest{Used: api.HashSecret(r.PostFormValue("link"))}, local(r.PostFormValue("next")))
 }
 
-// open opens a session for this browser and goes on to a page.
+// open opens a session, sets its cookie, and redirects to the page next.
 func (h *handler) open(w http.ResponseWriter, r *http.Request, ask api.SessionRequest, next string) {
 	secret := ask.Used + rand.Text() // see bringsNewLink
 	ask.Session.Hash = api.HashSecret(secret)
@@ -224,10 +224,10 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, ask api.SessionRe
 	http.Redirect(w, r, next, http.StatusSeeOther)
 }
 
-// journalWithin is how long this watcher may take to hear of a session that the leader has opened.
+// journalWithin is how long this watcher waits for a new session to replicate from the leader.
 const journalWithin = 3 * time.Second
 
-// await returns when this watcher knows the session, which the browser shows at once.
+// await waits until this watcher's journal has the new session, because the browser uses it at once.
 func (h *handler) await(ctx context.Context, hash string) {
 	ctx, cancel := context.WithTimeout(ctx, journalWithin)
 	defer cancel()
@@ -243,7 +243,7 @@ func (h *handler) refuse(w http.ResponseWriter, r *http.Request, status int, why
 	h.show(w, status, content{Problem: why})
 }
 
-// local is a path on this host, whatever a link said.
+// local returns path if it is a path on this host, and "/" otherwise. This prevents open redirects.
 func local(path string) string {
 	u, err := url.Parse(path)
 	if err != nil || u.IsAbs() || u.Host != "" || !strings.HasPrefix(path, "/") || strings.HasPrefix(path, "//") ||
@@ -270,7 +270,7 @@ var pageText string
 
 var pageTemplate = template.Must(template.New("login").Parse(pageText))
 
-// content is what the login page shows.
+// content is the data of the login page's template.
 type content struct {
 	Problem, Link, Next string
 	// Provider is the word on the button of the company's login, empty for none.
@@ -302,17 +302,17 @@ func (h *handler) show(w http.ResponseWriter, status int, c content) {
 	_ = pageTemplate.Execute(w, c) // a browser that went away asks again
 }
 
-// failures counts attempts to log in that failed, by address.
+// failures counts failed logins by client address, to limit their rate.
 type failures struct {
 	mu     sync.Mutex
 	counts map[string]int
 	began  time.Time
 }
 
-// An address may fail so often in a minute.
+// failuresMost is how many failed logins block a client address for the rest of the minute.
 const failuresMost = 10
 
-// now begins a new minute when the last one is over.
+// now clears the counters when their one-minute window has passed.
 func (f *failures) now(now time.Time) {
 	if now.Sub(f.began).Abs() >= time.Minute {
 		f.counts, f.began = map[string]int{}, now

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// Here serves a panel on a loopback address of this machine until the context ends. The URL opens the session once, for
-// as long as lasts says. wait returns when it has ended.
+// Here serves the panel on a loopback address until ctx ends. It returns a one-time login URL, whose session is valid for lasts, and
+// a function that waits for the server to stop.
 func Here(ctx context.Context, addr string, session journal.Session, lasts time.Duration,
 	pages http.Handler) (url string, wait func() error, err error) {
 	if !api.IsLoopback(addr) {
@@ -43,8 +43,8 @@ func Here(ctx context.Context, addr string, session journal.Session, lasts time.
 	}, nil
 }
 
-// localOnly refuses requests that do not name a loopback address. This stops a foreign page in a local browser whose own
-// host name resolves to this machine.
+// localOnly refuses requests whose Host is not a loopback address. This stops DNS rebinding: a foreign page in a local browser whose host
+// name resolves to this machine.
 func localOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !api.IsLoopback(r.Host) {

@@ -5,10 +5,10 @@ import (
 	"net/url"
 )
 
-// ShowOnly is a field of a form that comes back after a new login. A form that has it is shown again, and never carried out.
+// ShowOnly is the field that marks a form which is resubmitted after a new login. Such a form is shown again, and never executed.
 const ShowOnly = "show"
 
-// maxKept is the longest form that is kept.
+// maxKept is the size limit of a form that is saved across a new login.
 const maxKept = 64 << 10
 
 // keptForm is a form that was sent without a session. The login page holds it until the person has logged in again.

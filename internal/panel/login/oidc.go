@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// Provider lets people log in with the account of their company (OpenID Connect).
+// Provider is an OpenID Connect provider, through which users log in with their company account.
 type Provider struct {
 	// Issuer is the provider's address, and Label the word on the button.
 	Issuer, Label          string
@@ -34,7 +34,7 @@ type Provider struct {
 	found *oidc.Provider
 }
 
-// Grant gives people with a value of the claim a role, for some products or all.
+// Grant gives a role, for some products or all, to the users whose claim contains Value.
 type Grant struct {
 	Value    string
 	Role     journal.Role
@@ -50,7 +50,7 @@ const (
 	providerWithin = 10 * time.Second
 )
 
-// discover asks the provider once, when the first person comes: it may be away when the watcher starts.
+// discover runs OIDC discovery at the first login and caches the result. The provider may be down when the watcher starts.
 func (p *Provider) discover(ctx context.Context) (*oidc.Provider, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -74,10 +74,10 @@ func (p *Provider) oauth(r *http.Request, found *oidc.Provider) *oauth2.Config {
 		Scopes:      append([]string{oidc.ScopeOpenID, "profile", "email"}, p.Scopes...)}
 }
 
-// errandCookie keeps what the answer must fit to: state, nonce and the proof key.
+// errandCookie returns the name of the cookie from which a pending OIDC login's state, nonce and PKCE verifier are derived.
 func errandCookie(r *http.Request) string { return cookieName(r) + "-provider" }
 
-// send sends a person to the provider.
+// send redirects the browser to the OpenID Connect provider.
 func (h *handler) send(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), providerWithin)
 	defer cancel()
@@ -94,12 +94,12 @@ func (h *handler) send(w http.ResponseWriter, r *http.Request) {
 		http.StatusSeeOther)
 }
 
-// errandOf makes all that an errand needs of the one secret in its cookie.
+// errandOf derives the state, nonce and PKCE verifier of an OIDC login from the secret in its cookie.
 func errandOf(secret string) (state, nonce, proof string) {
 	return api.HashSecret("state " + secret), api.HashSecret("nonce " + secret), api.HashSecret("proof " + secret)
 }
 
-// welcome takes a person who comes back from the provider.
+// welcome handles the redirect back from the provider, and opens a session if the login is valid.
 func (h *handler) welcome(w http.ResponseWriter, r *http.Request) {
 	if h.failed.tooMany(r.RemoteAddr, h.Now()) {
 		h.refuse(w, r, http.StatusTooManyRequests, "Too many attempts from this address. Wait a minute.", nil)

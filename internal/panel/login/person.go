@@ -21,25 +21,24 @@ type Person struct {
 	IssuedBy string
 }
 
-// Sees says whether the person may look at a product.
+// Sees reports whether the user may view the product.
 func (p Person) Sees(product string) bool {
 	return p.Role.Includes(journal.Viewer) && (len(p.Products) == 0 || slices.Contains(p.Products, product))
 }
 
-// May says whether the person's role allows something that needs the given role, for this product. An empty name stands
-// for all products, and needs a person who sees all of them.
+// May reports whether the user has at least this role for the product. An empty product name stands for all products.
 func (p Person) May(role journal.Role, product string) bool {
 	return p.Role.Includes(role) && p.Sees(product)
 }
 
 type personKey struct{}
 
-// With is a context in which the person asks. Handler makes one for each request; tests do so themselves.
+// With returns a context that carries the logged-in user. The login handler calls it for each request.
 func With(ctx context.Context, p Person) context.Context {
 	return context.WithValue(ctx, personKey{}, p)
 }
 
-// PersonOf is the person behind a request. The zero Person may do nothing.
+// PersonOf returns the logged-in user from a request's context, or the zero Person, who may do nothing.
 func PersonOf(ctx context.Context) Person {
 	p, _ := ctx.Value(personKey{}).(Person)
 	return p

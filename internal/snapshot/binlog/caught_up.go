@@ -11,21 +11,21 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// caughtUp says that nothing that was committed until some time was left to ship: until
-// then history is whole, though no transaction may be as young.
+// caughtUp is a stored record that all transactions committed until At were shipped. It proves that the log is complete up to that
+// time, even if its last transaction is older.
 type caughtUp struct {
 	Timeline uint64           `json:"timeline,omitempty"`
 	At       time.Time        `json:"at"`
 	GTIDs    topology.GTIDSet `json:"gtids"`
 }
 
-// shippedPrefix is that of what is known of the segments of a product, which the sweep leaves alone.
+// shippedPrefix returns the key prefix of the shipper's own records, which a sweep never removes.
 func shippedPrefix(product string) string { return snapshot.Prefix(product) + "shipped/" }
 
-// caughtUpKey is that of the note of the timeline that is being shipped.
+// caughtUpKey returns the key of the idle marker of the timeline that is being shipped.
 func caughtUpKey(product string) string { return shippedPrefix(product) + "caught-up.json" }
 
-// endedKey is where the last note of a timeline is kept when another is shipped.
+// endedKey returns the key that keeps a timeline's last idle marker once another timeline is shipped.
 func endedKey(product string, timeline uint64) string {
 	return shippedPrefix(product) + snapshot.TimelinePart(timeline) + "ended.json"
 }
@@ -39,7 +39,7 @@ func putCaughtUp(ctx context.Context, store object.Store, key string, c caughtUp
 	return err
 }
 
-// getCaughtUp gives the zero value where the note is missing or damaged: the segments then speak for themselves.
+// getCaughtUp reads an idle marker. It returns the zero value for a missing or damaged one: only the segments count then.
 func getCaughtUp(ctx context.Context, store object.Store, key string) (c caughtUp, err error) {
 	stored, err := store.Get(ctx, key)
 	switch {
@@ -54,7 +54,7 @@ func getCaughtUp(ctx context.Context, store object.Store, key string) (c caughtU
 	return c, nil
 }
 
-// caughtUpOf returns the last note of a timeline.
+// caughtUpOf returns a timeline's last record of the time up to which its log was completely shipped.
 func caughtUpOf(ctx context.Context, store object.Store, product string, timeline uint64) (caughtUp, error) {
 	c, err := getCaughtUp(ctx, store, caughtUpKey(product))
 	if err != nil || c.Timeline == timeline {
@@ -63,7 +63,7 @@ func caughtUpOf(ctx context.Context, store object.Store, product string, timelin
 	return getCaughtUp(ctx, store, endedKey(product, timeline))
 }
 
-// keepCaughtUp moves the note of another timeline out of the way.
+// keepCaughtUp copies the idle marker to its endedKey if it belongs to another timeline, before it is overwritten.
 func keepCaughtUp(ctx context.Context, store object.Store, product string, timeline uint64) error {
 	c, err := getCaughtUp(ctx, store, caughtUpKey(product))
 	if err != nil || c.Timeline == timeline || c.At.IsZero() {

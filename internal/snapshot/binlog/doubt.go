@@ -11,7 +11,7 @@ import (
 // noticedWithin is how long the watchers may take to notice that a server leaves rows out.
 const noticedWithin = 5 * time.Second
 
-// inDoubt returns the timeline for the backups of a doubted server. It forks from t where the server was last trusted.
+// inDoubt returns a new timeline for the backups of a server that may lack rows. It forks from t where the server was last trusted.
 func inDoubt(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifests []snapshot.StoredSnapshot,
 	chain Chain) (snapshot.Timeline, error) {
 	child := snapshot.Timeline{Parent: t.Number, Fork: t.Fork, Epoch: chain.Epoch, Doubt: chain.Doubt,
@@ -37,7 +37,7 @@ func inDoubt(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifes
 	return child, nil
 }
 
-// trusted returns the heads without what was backed up in doubt.
+// trusted returns the timeline heads without what was backed up while the server was suspected of lacking rows.
 func trusted(timelines snapshot.Timelines, heads []head) []head {
 	heads = slices.DeleteFunc(slices.Clone(heads), func(h head) bool { return h.Doubt != "" })
 	for i, h := range heads {

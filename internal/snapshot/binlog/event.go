@@ -23,7 +23,7 @@ type Event struct {
 	Ends bool
 }
 
-// Each gives the events of a segment to yield: the format description, then those of transactions.
+// Each calls yield with each event of a segment: first the format description, then the events of its transactions.
 func (s Segment) Each(yield func(Event) error) error {
 	first := true
 	return snapshot.EachRow(s.Events, func(stored []byte) error {

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Chain is what the watchers say of the server's chain.
+// Chain is the state of the backed-up server's replication chain, as the watchers report it.
 type Chain struct {
 	// Watched says that there are watchers. Epoch is 0 until one has answered.
 	Watched bool
@@ -43,7 +43,7 @@ func (c Chain) DoubtChanged(t snapshot.Timeline) bool {
 	return c.Epoch != 0 && (c.Doubt == "") != (t.Doubt == "")
 }
 
-// head is what the stores hold of one timeline.
+// head summarizes the stored backups of one timeline: their GTIDs, highest epoch, servers and last transaction.
 type head struct {
 	snapshot.Timeline
 	gtids topology.GTIDSet
@@ -56,7 +56,7 @@ type head struct {
 	newest snapshot.Manifest
 }
 
-// Contradicts reports whether the watchers are others than those under which a timeline reached an epoch.
+// Contradicts reports whether the watchers' epoch or promotions conflict with a stored timeline, which means that the watchers are new.
 func (c Chain) Contradicts(t snapshot.Timeline, epoch uint64) bool {
 	return c.Epoch != 0 && c.Epoch < epoch || slices.ContainsFunc(c.Cuts, func(ours snapshot.Cut) bool {
 		return slices.ContainsFunc(t.Cuts, func(stored snapshot.Cut) bool { return stored.Epoch == ours.Epoch && !stored.At.Equal(ours.At) })
@@ -70,11 +70,11 @@ func (c Chain) cutsOf(t snapshot.Timeline) []snapshot.Cut {
 	})
 }
 
-// ErrUndecided says that a server does not continue the backups, and it is too early to tell whether it is on another timeline.
+// ErrUndecided means that a server does not continue the stored backups, but it is too early to start a new timeline.
 var ErrUndecided = errors.New("the server does not continue the stored backups")
 
-// whyFork says why the server's history is not that of the timeline, or "" if it is. reused says that the server has another
-// transaction under the GTID of the tip.
+// whyFork returns why the server needs a new timeline, or "" if it continues h. reused means that the server has a different transaction
+// under the last shipped GTID.
 func whyFork(h head, server State, chain Chain, reused bool) (string, error) {
 	lost := h.gtids.Minus(server.Executed)
 	promoted := slices.ContainsFunc(slices.Concat(h.Cuts, chain.Cuts), func(c snapshot.Cut) bool { return c.UUID == server.Master })
@@ -111,7 +111,7 @@ func whyFork(h head, server State, chain Chain, reused bool) (string, error) {
 	return why, nil
 }
 
-// forkOf returns the timeline that shares the most with the server, and what they share. Number 0 means that none shares anything.
+// forkOf returns the timeline that shares the most GTIDs with the server, and those GTIDs. parent is 0 if none shares any.
 func forkOf(heads []head, server State, reused bool) (parent uint64, fork topology.GTIDSet) {
 	for i, h := range heads {
 		shared := h.gtids.Common(server.Executed)

@@ -6,7 +6,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Sweep is Repository.Sweep that also keeps the snapshots from which a restore continues after the gaps in the store's binary log.
+// Sweep prunes a store like Repository.Sweep, but also keeps the first snapshot after each gap in its binary log.
 func Sweep(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, ask snapshot.SweepRequest) (snapshot.SweepReport, error) {
 	s, err := openShelf(ctx, r, p, nil)
 	if err == nil {
@@ -18,7 +18,7 @@ func Sweep(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, a
 	return r.Sweep(ctx, p, ask)
 }
 
-// gaps returns where each unbroken part of the log begins. It reads a few headers for each part, for all its segments name its Run.
+// gaps returns where each gapless part of the log begins. It reads only a few headers for each part, because they all name its Run.
 func (s *shelf) gaps(ctx context.Context) (gaps []snapshot.LogGap, err error) {
 	for timeline := range s.written {
 		for ids := s.of(timeline); len(ids) > 0; {

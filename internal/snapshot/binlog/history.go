@@ -10,10 +10,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ErrHistory says that the stores do not hold the history that was asked for.
+// ErrHistory means that the stored binary log does not reach the requested point.
 var ErrHistory = errors.New("the stored binary log does not reach that point")
 
-// ShortError is a history that ends before its target. It wraps ErrHistory or the error of a store.
+// ShortError means that the stored binary log ends before the requested point. It wraps ErrHistory or the error of a store.
 type ShortError struct {
 	error
 	// Until is the latest time that a restore from the same snapshot can reach, zero if it is only the snapshot's.
@@ -23,7 +23,7 @@ type ShortError struct {
 // Unwrap returns the cause.
 func (e *ShortError) Unwrap() error { return e.error }
 
-// HistoryRequest says which part of history.
+// HistoryRequest selects the part of the stored binary log to replay: from a snapshot's GTIDs to a time, a GTID set or the end.
 type HistoryRequest struct {
 	Repository *snapshot.Repository
 	// Lineage is the history to follow. Nil means the current timeline's.
@@ -40,7 +40,7 @@ type HistoryRequest struct {
 	Diverged bool
 }
 
-// History is a part of a product's history, found whole in the stores.
+// History is the part of the stored binary log that a restore replays, verified to be complete.
 type History struct {
 	steps []step
 
@@ -65,15 +65,15 @@ type History struct {
 	Bytes    int64
 }
 
-// step is a segment of a history.
+// step is one segment of a History, with the transactions to replay from it.
 type step struct {
 	segmentAt
 	// begins are the transactions of the history that begin in it, and continues is the one that goes on in it.
 	begins, continues topology.GTIDSet
 }
 
-// FindHistory reads the part of history through once, so that nothing is begun that cannot be ended. Where one store's log
-// ends or is damaged, it goes on in another's. A ShortError says what is missing or damaged.
+// FindHistory reads the requested binary log once, so that no restore starts that cannot finish. Where one store's log ends or is
+// damaged, it continues in another store. A ShortError says what is missing or damaged.
 func FindHistory(ctx context.Context, r HistoryRequest) (*History, error) {
 	if r.Lineage == nil {
 		var err error
@@ -132,8 +132,8 @@ func Later(a, b time.Time) time.Time {
 	return a
 }
 
-// Play gives the events of the history to yield, in order: of each segment the format description, then its transactions. It
-// leaves out the transactions in has, and does not read segments that hold no others.
+// Play calls yield with the history's events in order: for each segment the format description, then its transactions. It skips the
+// transactions in has, and does not read segments that hold no others.
 func (h *History) Play(ctx context.Context, has topology.GTIDSet, yield func(Event) error) error {
 	var steps []step
 	var places []segmentAt
@@ -165,11 +165,10 @@ func (h *History) Play(ctx context.Context, has topology.GTIDSet, yield func(Eve
 	return nil
 }
 
-// ReplayUser is what a server that replays a history logs in to its source as, which
-// tells that link from one of a chain.
+// ReplayUser is the replication user of a server that replays stored binary log. It distinguishes that link from a chain's.
 const ReplayUser = "replay"
 
-// Player brings a history into a restored server.
+// Player replays stored binary log into a restored server.
 type Player interface {
 	// Play returns when the server has executed all of the history, or cannot. The notes say what it left out.
 	Play(ctx context.Context, r Replay) (notes []snapshot.Note, err error)

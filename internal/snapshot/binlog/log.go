@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Log is a server's binary log as it is.
+// Log reads the binary log of a running server.
 type Log interface {
 	// State says what the server has. The log holds what is executed and not purged.
 	State(ctx context.Context) (State, error)
@@ -23,7 +23,7 @@ type Log interface {
 // ErrPurged says that a server no longer has a part of its binary log.
 var ErrPurged = errors.New("the server no longer has that part of its binary log")
 
-// State is what a server holds.
+// State is the replication state of the backed-up server: its GTID sets, its source and how current it is.
 type State struct {
 	// Master is the UUID of its source, or its own if it has none. It is empty while a replica has not reached its source.
 	UUID, Master     string

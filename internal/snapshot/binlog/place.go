@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Placement says where the backups of a server belong.
+// Placement says which timeline the backups of a server belong to.
 type Placement struct {
 	// Timelines are all that the stores should have. The server is on the current one.
 	Timelines snapshot.Timelines
@@ -21,8 +21,8 @@ type Placement struct {
 	Past Past
 }
 
-// Place holds a server against the current timeline, and begins a new one if its history is another. It writes that, and the
-// chain's promotions, to the stores that answer. The promotions are written even if the server cannot be placed.
+// Place compares a server with the current timeline, and starts a new timeline if its history differs. It writes the timelines
+// and the chain's promotions to all reachable stores. The promotions are written even if the comparison fails.
 func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, now time.Time) (Placement, error) {
 	timelines, err := r.Timelines(ctx)
 	if err != nil {
@@ -85,19 +85,20 @@ func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, no
 	return p, err
 }
 
-// begin returns the timelines with t as the current one.
+// begin gives t a number and a start time, and returns the timelines with t as the current one.
 func begin(r *snapshot.Repository, ts snapshot.Timelines, answering []*shelf, t snapshot.Timeline, now time.Time) snapshot.Timelines {
 	t.Number, t.Began = nextNumber(r, ts, answering), Later(now, ts.Current().Began.Add(time.Millisecond)).UTC()
 	return append(slices.Clip(ts), t)
 }
 
-// Noted returns the timelines with the chain's promotions in the current one.
+// Noted returns the timelines with the chain's promotions added to the current one.
 func (c Chain) Noted(ts snapshot.Timelines) snapshot.Timelines {
 	current := ts.Current()
 	current.Cuts = c.cutsOf(current)
 	return ts.Merge(snapshot.Timelines{current})
 }
 
+// headOf summarizes what the stores hold of timeline t, from its newest snapshot and its last segments.
 func headOf(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifests []snapshot.StoredSnapshot) (head, error) {
 	h := head{Timeline: t, gtids: t.Fork, epoch: t.Epoch, servers: []string{t.UUID}}
 	for _, c := range t.Cuts {
@@ -130,7 +131,7 @@ func headOf(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifest
 	return h, nil
 }
 
-// examine reads the server's state, and whether its master has given the tip's GTID to another transaction.
+// examine reads the server's state, and whether its master has reused the last shipped GTID for another transaction.
 func examine(ctx context.Context, log Log, tip Tip) (server State, reused bool, err error) {
 	server, err = log.State(ctx)
 	if err != nil || tip.GTID.OfServer(server.Master).Empty() || !server.Executed.Minus(server.Purged).Contains(tip.GTID) {
@@ -149,8 +150,8 @@ func examine(ctx context.Context, log Log, tip Tip) (server State, reused bool, 
 	return server, reused, err
 }
 
-// nextNumber returns a number that no timeline has. While a store does not answer, it may hold a number that the others do not
-// know. So each store then gives out only numbers of its own.
+// nextNumber returns an unused timeline number. An unreachable store may hold a number that the others do not know, so in that
+// case each store allocates only from its own residue class.
 func nextNumber(r *snapshot.Repository, timelines snapshot.Timelines, answering []*shelf) (number uint64) {
 	for _, t := range timelines {
 		number = max(number, t.Number+1)

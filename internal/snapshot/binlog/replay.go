@@ -5,7 +5,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Replay says what a Player brings into a server.
+// Replay holds the arguments of Player.Play: the binary log to replay, and the snapshot that it continues.
 type Replay struct {
 	// From is what the restored snapshot holds.
 	From    topology.GTIDSet

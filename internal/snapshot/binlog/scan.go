@@ -20,7 +20,7 @@ type ScanRequest struct {
 	Since, Until time.Time
 }
 
-// Scanned says what a Scan found besides events.
+// Scanned is the result of a Scan: the time range of the log, its gaps, and the transactions that were left out.
 type Scanned struct {
 	Timeline snapshot.Timeline
 	// Begins is when the oldest stored transaction was committed. Ends is the time up to which the log was shipped.
@@ -31,8 +31,8 @@ type Scanned struct {
 	LeftOut topology.GTIDSet
 }
 
-// Scan gives the events of a timeline's stored log to yield, as History.Play does, but needs no snapshot and goes on after a gap. A
-// transaction that was never shipped to its end has no last event: the next one begins without it.
+// Scan calls yield with the events of a timeline's stored log. Unlike History.Play, it needs no snapshot and continues after a gap. A
+// partly shipped transaction has no last event: the next one begins without it.
 func Scan(ctx context.Context, r ScanRequest, yield func(Event) error) (Scanned, error) {
 	line, err := r.Repository.Lineage(ctx, r.Timeline)
 	if err != nil {
@@ -54,6 +54,7 @@ func Scan(ctx context.Context, r ScanRequest, yield func(Event) error) (Scanned,
 	return s.Scanned, nil
 }
 
+// scan holds the state of one call of Scan.
 type scan struct {
 	ScanRequest
 	Scanned
@@ -91,6 +92,7 @@ func (s *scan) timeline(ctx context.Context, shelves []*shelf, at int) error {
 	return s.segments(ctx, best, ids[first:], at)
 }
 
+// segments yields the wanted events of some segments of one store, and records the gaps between them.
 func (s *scan) segments(ctx context.Context, from *shelf, ids []SegmentID, at int) error {
 	var current Event // the first of the transaction that is being yielded
 	named := false    // the gap before the next segment has its sentence
@@ -135,6 +137,7 @@ func (s *scan) segments(ctx context.Context, from *shelf, ids []SegmentID, at in
 
 func (s *scan) isLate(e Event) bool { return !s.Until.IsZero() && e.Committed.After(s.Until) }
 
+// wants reports whether the transaction that begins with e is in the time range, is new, and belongs to the scanned history.
 func (s *scan) wants(from *shelf, segment Segment, at int, e Event) bool {
 	switch {
 	case e.Committed.Before(s.Since) || s.isLate(e) || s.met.Contains(e.GTID):

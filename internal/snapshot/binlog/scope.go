@@ -2,7 +2,7 @@ package binlog
 
 import "github.com/failoverd/failoverd/internal/snapshot"
 
-// Scope names the objects that somebody wants to know the history of.
+// Scope names the databases, tables and accounts whose changes are looked for in the binary log.
 type Scope struct {
 	// Databases count with everything in them, also with what is created later.
 	Databases []string

@@ -15,7 +15,7 @@ import (
 // scrubAhead is how many segments are read at once. One takes up to 16 MiB, by default, and as much again while it is opened.
 const scrubAhead = 2
 
-// Scrubbed says what was found of the segments in a store.
+// Scrubbed is the result of verifying the binary log segments in one store.
 type Scrubbed struct {
 	// Read segments were compared with their checksums. Sealed ones were not: a release before 0.3.0 encrypted them, and
 	// the identity is missing.

@@ -20,7 +20,7 @@ import (
 // segmentFormat is the version of what is written. A reader refuses a higher one.
 const segmentFormat = 1
 
-// Segment is a piece of the binary log in the store: what was shipped at once. One without events marks a gap.
+// Segment is one stored object of binary log events, with its header. A segment without events marks a gap.
 type Segment struct {
 	Format  int    `json:"format"`
 	Product string `json:"product"`
@@ -60,7 +60,7 @@ type Segment struct {
 	encrypted bool // as it was read
 }
 
-// Run is the beginning of an unbroken part of the log: its very beginning, or the end of a gap.
+// Run describes the start of a gapless part of the stored log: its very beginning, or the end of a gap.
 type Run struct {
 	// Needs is what a snapshot must hold so that the log from here on can be replayed on it.
 	Needs topology.GTIDSet `json:"needs,omitzero"`
@@ -78,7 +78,7 @@ type Tip struct {
 // whole returns all transactions up to the segment's end.
 func (s Segment) whole() topology.GTIDSet { return s.Previous.Union(s.GTIDs) }
 
-// until returns the time up to which the log is whole with this segment, zero if that is not known.
+// until returns the time up to which the log is complete with this segment, or zero if that is unknown.
 func (s Segment) until() time.Time {
 	if !s.Local.Empty() {
 		return s.Until
@@ -86,7 +86,7 @@ func (s Segment) until() time.Time {
 	return Later(s.Last, s.Tip.Committed)
 }
 
-// SegmentID is what a segment's key says of it.
+// SegmentID identifies a segment by its timeline, epoch and sequence number, which make up its key.
 type SegmentID struct {
 	Timeline uint64 `json:"timeline,omitempty"`
 	// Epoch is the chain's when the segment was begun, as the shipper knew it. Seq counts
@@ -95,7 +95,7 @@ type SegmentID struct {
 	Seq   uint64 `json:"seq"`
 }
 
-// SegmentPrefix is that of all segments of a product; they sort by timeline, epoch and number.
+// SegmentPrefix returns the key prefix of a product's segments. Their keys sort by timeline, epoch and sequence number.
 func SegmentPrefix(product string) string { return snapshot.Prefix(product) + "binlog/" }
 
 // Key is the segment's key.
@@ -103,13 +103,13 @@ func (id SegmentID) Key(product string) string {
 	return fmt.Sprintf("%s%s%010d/%012d", SegmentPrefix(product), snapshot.TimelinePart(id.Timeline), id.Epoch, id.Seq)
 }
 
-// Segments are the segments of a product in the store, in order.
+// Segments returns the IDs of a product's segments in the store, in order.
 func Segments(ctx context.Context, store object.Store, product string) ([]SegmentID, error) {
 	ids, _, err := listSegments(ctx, store, product)
 	return ids, err
 }
 
-// listSegments also says when the latest segment of each timeline was written, by the store's clock.
+// listSegments returns the IDs of a product's segments, and when each timeline's last one was written, by the store's clock.
 func listSegments(ctx context.Context, store object.Store, product string) ([]SegmentID, map[uint64]time.Time, error) {
 	entries, err := store.List(ctx, SegmentPrefix(product))
 	if err != nil {
@@ -127,7 +127,7 @@ func listSegments(ctx context.Context, store object.Store, product string) ([]Se
 	return ids, written, nil
 }
 
-// outline is the first line of an encrypted segment: its header, for a machine that has only the public key.
+// outline is the unencrypted first line of an encrypted segment. It has the header, for a machine without the private key.
 type outline struct {
 	Segment Segment `json:"outline"`
 	// SHA256 is of what follows the line, hexadecimal.
@@ -136,8 +136,7 @@ type outline struct {
 
 const outlineMagic = `{"outline":`
 
-// PutSegment writes a segment where none is yet. That it is there already, as
-// happens when an answer was lost, is no error; another one is object.ErrConflict.
+// PutSegment writes a new segment. Finding the same one there, as after a lost reply, is no error. A different one is object.ErrConflict.
 func PutSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, s Segment) (bytes int64, err error) {
 	body, err := encodeSegment(codec, s)
 	if err != nil {
@@ -244,5 +243,5 @@ func decodeSegment(codec *snapshot.Codec, body []byte, events bool) (s Segment, 
 	return s, nil
 }
 
-// unreadable says that an error is about one object, and the store is well.
+// unreadable reports whether an error means that one object is damaged, missing or encrypted, while the store itself works.
 func unreadable(err error) bool { return snapshot.IsDamage(err) || errors.Is(err, snapshot.ErrSealed) }

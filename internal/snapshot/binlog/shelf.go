@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// shelf is the binary log in one store, as it was listed.
+// shelf is a listing of the binary log segments in one store, with its idle markers.
 type shelf struct {
 	snapshot.NamedStore
 	codec   *snapshot.Codec
@@ -26,7 +26,8 @@ type shelf struct {
 	retractions []retraction
 }
 
-// openShelf lists a store, and reads the notes of these timelines. The notes come first, so none is ahead of the listing.
+// openShelf lists the segments in a store, and reads the idle markers of these timelines. It reads those first, so that none is ahead of
+// the listing.
 func openShelf(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, timelines []snapshot.Timeline) (s *shelf, err error) {
 	s = &shelf{NamedStore: p, codec: r.Codec, product: r.Product, notes: map[uint64]caughtUp{}}
 	for _, t := range timelines {
@@ -41,7 +42,7 @@ func openShelf(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStor
 	return s, err
 }
 
-// openShelves opens those of all stores that answer, in their order. It fails if none does.
+// openShelves lists the segments in every reachable store, in the order of the stores. It fails if none is reachable.
 func openShelves(ctx context.Context, r *snapshot.Repository, timelines []snapshot.Timeline) (all []*shelf, skipped []error, err error) {
 	all, skipped = make([]*shelf, len(r.Places)), make([]error, len(r.Places))
 	var opening sync.WaitGroup
@@ -78,7 +79,7 @@ func (s *shelf) header(ctx context.Context, id SegmentID) (Segment, error) {
 // headersTried is how many neighbours of an unreadable segment are tried in its place.
 const headersTried = 8
 
-// headerUpTo returns the header of the last segment of ids that can be read; false if none near the end can.
+// headerUpTo returns the header of the last readable segment in ids. It returns false if none near the end is readable.
 func (s *shelf) headerUpTo(ctx context.Context, ids []SegmentID) (Segment, bool, error) {
 	for _, id := range slices.Backward(ids[max(0, len(ids)-headersTried):]) {
 		if header, err := s.header(ctx, id); !unreadable(err) {
@@ -88,7 +89,7 @@ func (s *shelf) headerUpTo(ctx context.Context, ids []SegmentID) (Segment, bool,
 	return Segment{}, false, nil
 }
 
-// search returns the place of the first segment in ids that is tooLate. An unreadable one does not stop it, for it may not be needed.
+// search returns the index of the first segment in ids for which tooLate is true. It skips unreadable ones, which may not be needed.
 func (s *shelf) search(ctx context.Context, ids []SegmentID, tooLate func(Segment) bool) (at int, failure error) {
 	at = sort.Search(len(ids), func(i int) bool {
 		if failure != nil {
@@ -105,8 +106,8 @@ func (s *shelf) search(ctx context.Context, ids []SegmentID, tooLate func(Segmen
 	return at, failure
 }
 
-// first returns the place in ids where reading has to begin: at the last segment that is not tooLate, or where its first
-// transaction began.
+// first returns the index in ids at which reading must start: the last segment for which tooLate is false, or the one in which that
+// segment's first transaction began.
 func (s *shelf) first(ctx context.Context, ids []SegmentID, tooLate func(Segment) bool) (int, error) {
 	after, failure := s.search(ctx, ids, tooLate)
 	for first := after - 1; first > 0 && failure == nil; first-- {
@@ -122,7 +123,7 @@ func (s *shelf) first(ctx context.Context, ids []SegmentID, tooLate func(Segment
 	return 0, failure
 }
 
-// lost returns the transactions of a set, seen in a segment, that are no part of the timeline.
+// lost returns the GTIDs of set, seen in a segment, that are not part of timeline t: lost in a promotion, errant or retracted.
 func (s *shelf) lost(t snapshot.Timeline, in Segment, at time.Time, set topology.GTIDSet) topology.GTIDSet {
 	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: in.Epoch, At: at, UUID: in.UUID}, set).Union(set.Common(in.Errant))
 	for _, r := range s.retractions {
@@ -136,7 +137,7 @@ func (s *shelf) lost(t snapshot.Timeline, in Segment, at time.Time, set topology
 // readAhead is how many segments are read at once. Each may take 16 MiB.
 const readAhead = 4
 
-// segmentAt is a segment and its store.
+// segmentAt identifies a segment and the store to read it from.
 type segmentAt struct {
 	shelf *shelf
 	id    SegmentID
@@ -150,7 +151,7 @@ func (s *shelf) at(ids []SegmentID) []segmentAt {
 	return places
 }
 
-// read yields the segments in order, and has the next few on their way.
+// read returns an iterator over the segments in order, and prefetches the next few.
 func read(ctx context.Context, places []segmentAt) iter.Seq2[Segment, error] {
 	type result struct {
 		segment Segment

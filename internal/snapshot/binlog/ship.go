@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ShipRequest says whose binary log is shipped where.
+// ShipRequest holds the arguments of Ship: the server's binary log, the store, and when to close a segment.
 type ShipRequest struct {
 	Log     Log
 	Store   object.Store
@@ -37,7 +37,7 @@ type ShipRequest struct {
 	Report func(Shipped)
 }
 
-// Shipped is how far the binary log is in the store.
+// Shipped is the progress of binary log shipping to one store.
 type Shipped struct {
 	GTIDs topology.GTIDSet
 	// Until says that everything that the master had at that time is there. It is zero if that is not known. Recorded is the
@@ -54,10 +54,9 @@ type Shipped struct {
 	Run Run
 }
 
-// Ship sends the binary log to a store, until ctx ends or something fails: start it
-// again then. It goes on where the store's last segment ends. A store that misses
-// segments because nothing reached it catches up, for the server has them still; when it no longer has,
-// or was rebuilt, the next segment names the gap. One Ship per product and store.
+// Ship streams the binary log to a store until ctx ends or an error occurs; call it again then. It resumes after the store's last
+// segment, and catches up from the server's log. If the server has purged that part or was rebuilt, the next segment records the gap.
+// Run only one Ship for each product and store.
 func Ship(ctx context.Context, r ShipRequest) error {
 	r.Every = cmp.Or(r.Every, 5*time.Second)
 	r.Bytes = cmp.Or(r.Bytes, 16<<20)
@@ -76,6 +75,7 @@ func Ship(ctx context.Context, r ShipRequest) error {
 	return fmt.Errorf("ship the binary log of %s: %w", r.Product, err)
 }
 
+// shipper holds the state of one call of Ship.
 type shipper struct {
 	ShipRequest
 	next    Segment // that is being filled
@@ -95,10 +95,11 @@ type shipper struct {
 	noteAfter time.Duration
 }
 
-// ErrForked says that the server lacks transactions that were shipped on the timeline. Place tells where it belongs.
+// ErrForked means that the server lacks transactions that were shipped on the timeline. It needs a new timeline.
 var ErrForked = errors.New("the server is not on this timeline")
 
-// resume finds where to go on. It marks a gap at once, so that no restore takes the log before it for all that there is.
+// resume finds the GTID set at which shipping continues. It records a gap at once, so that no restore mistakes the log before the gap
+// for the whole log.
 func (s *shipper) resume(ctx context.Context) error {
 	t := s.Lineage.Last()
 	from, err := openShelf(ctx, &snapshot.Repository{Product: s.Product, Codec: s.Codec}, snapshot.NamedStore{Store: s.Store}, s.Lineage)
@@ -152,7 +153,7 @@ func (s *shipper) resume(ctx context.Context) error {
 	return nil
 }
 
-// goOn takes over from the last segment of the lineage. It reports whether one can be read.
+// goOn initializes the shipper from the last stored segment of the lineage. It reports whether one was readable.
 func (s *shipper) goOn(ctx context.Context, from *shelf) (bool, error) {
 	for at, t := range slices.Backward(s.Lineage) {
 		ids := from.of(t.Number)
@@ -183,6 +184,7 @@ func (s *shipper) goOn(ctx context.Context, from *shelf) (bool, error) {
 	return false, nil
 }
 
+// event appends an event to the current segment, and stores the segment once it is large or old enough.
 func (s *shipper) event(ctx context.Context, e Event) error {
 	if e.Format {
 		s.format = append([]byte(nil), e.Raw...)
@@ -224,7 +226,7 @@ func (s *shipper) event(ctx context.Context, e Event) error {
 	return nil
 }
 
-// idle is called when the server has nothing more.
+// idle runs when the server has no more events. It stores a segment that is due, and records that shipping has caught up.
 func (s *shipper) idle(ctx context.Context) error {
 	now := s.Now()
 	if len(s.next.Events) > 0 {
@@ -255,11 +257,11 @@ func (s *shipper) idle(ctx context.Context) error {
 	return nil
 }
 
-// rarestNote is the longest time between two notes, in multiples of Every.
+// rarestNote is the longest time between two idle markers, in multiples of ShipRequest.Every.
 const rarestNote = 16
 
-// record writes a note if one is due. Each is a new version in a bucket with versions, so they get rarer while nothing is
-// committed. In between, the store must show that it answers and still has the last one.
+// record writes an idle marker if one is due. Each is a new version in a versioned bucket, so they get rarer while nothing is
+// committed. In between, it checks that the store answers and still has the last one.
 func (s *shipper) record(ctx context.Context, note caughtUp) error {
 	if s.note != nil && note.At.Sub(s.shipped.Recorded) < s.noteAfter {
 		stored, err := getCaughtUp(ctx, s.Store, caughtUpKey(s.Product))
@@ -278,10 +280,11 @@ func (s *shipper) record(ctx context.Context, note caughtUp) error {
 	return nil
 }
 
-// leaveWithin bounds the writing of the last note.
+// leaveWithin limits the write of the last idle marker when shipping ends.
 const leaveWithin = 2 * time.Second
 
-// leave writes the note that is not due yet. Without it a restore loses nothing, and only refuses the last idle moments.
+// leave writes the pending idle marker at shutdown. Without it a restore loses nothing, but refuses the last idle moments as a
+// target.
 func (s *shipper) leave(ctx context.Context) {
 	if s.pending != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWithin)
@@ -290,7 +293,8 @@ func (s *shipper) leave(ctx context.Context) {
 	}
 }
 
-// insist repeats a request while the store is unavailable. To begin again would list the whole log, at a store that asks for less.
+// insist retries a request while the store is unavailable. A restart of shipping would list the whole log, and add to the
+// store's load.
 func (s *shipper) insist(ctx context.Context, request func() error) error {
 	for failures := 1; ; failures++ {
 		err := request()
@@ -305,7 +309,8 @@ func (s *shipper) insist(ctx context.Context, request func() error) error {
 	}
 }
 
-// insisting repeats a Put with the same bytes. A segment that is encrypted again would differ from one whose answer was lost.
+// insisting is a store that retries Put with the same bytes. A segment that was encrypted again would differ from one whose reply
+// was lost.
 type insisting struct {
 	object.Store
 	shipper *shipper
@@ -320,8 +325,7 @@ func (i insisting) Put(ctx context.Context, key string, body []byte, cond object
 	return etag, err
 }
 
-// close writes the segment, which may end in the midst of a transaction: one may be
-// larger than any segment.
+// close stores the current segment and starts the next. It may end inside a transaction, which can be larger than any segment.
 func (s *shipper) close(ctx context.Context) error {
 	if s.inside {
 		s.next.Unfinished = s.current.String()
@@ -352,7 +356,7 @@ func (s *shipper) close(ctx context.Context) error {
 	return nil
 }
 
-// reached returns the time up to which the log is the master's, once the next segment is stored.
+// reached returns the time up to which the stored log has all of the master's transactions, once the current segment is stored.
 func (s *shipper) reached(state State) time.Time {
 	switch {
 	case !state.Errant.Empty() || state.Quarantined:

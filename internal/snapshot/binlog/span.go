@@ -10,13 +10,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Span is an unbroken part of a store's log. It brings a server that has From to To, which is all that the master had at Until.
+// Span is a gapless part of a store's binary log. It takes a server from GTID set From to To, which is all that the master had at Until.
 type Span struct {
 	From, To topology.GTIDSet
 	Until    time.Time
 }
 
-// Extent is what a store holds of a lineage's log, judged by its listing and a few headers. Only a scrub finds damage in between.
+// Extent describes which parts of the binary log a store holds, from its listing and a few headers. Only a scrub finds damage in between.
 type Extent struct {
 	Spans []Span
 	// Encrypted and Plain say that such segments were met.
@@ -27,7 +27,7 @@ type Extent struct {
 	Damaged time.Time
 }
 
-// ExtentIn lists the log of one store.
+// ExtentIn finds out which parts of a lineage's binary log one store holds.
 func ExtentIn(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, line snapshot.Lineage) (Extent, error) {
 	s, err := openShelf(ctx, r, p, line)
 	if err != nil {
@@ -48,6 +48,7 @@ func ExtentIn(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore
 	return m.Extent, nil
 }
 
+// measuring holds the state of one call of ExtentIn.
 type measuring struct {
 	Extent
 	shelf   *shelf
@@ -56,7 +57,7 @@ type measuring struct {
 	failure error
 }
 
-// header returns the zero value for a segment that cannot be read.
+// header returns a segment's header from a cache or the store, or the zero value if it is unreadable.
 func (m *measuring) header(ctx context.Context, id SegmentID) Segment {
 	header, known := m.headers[id]
 	if known || m.failure != nil {
@@ -75,11 +76,12 @@ func (m *measuring) header(ctx context.Context, id SegmentID) Segment {
 	return header
 }
 
+// inherits reports whether all later timelines have kept a GTID set of the timeline at that index.
 func (m *measuring) inherits(at int, set topology.GTIDSet) bool {
 	return m.line.Inherited(at, set).Equal(set)
 }
 
-// span notes the span that begins with the first of ids, and returns how many segments it has dealt with.
+// span records the gapless span that starts at ids[0], and returns how many segments it has consumed.
 func (m *measuring) span(ctx context.Context, at int, ids []SegmentID) int {
 	count := func(in int, belongs func(Segment) bool) int {
 		return sort.Search(in, func(i int) bool { return !belongs(m.header(ctx, ids[i])) })

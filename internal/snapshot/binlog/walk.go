@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// walk goes through the segments of a lineage and notes in a History what is wanted of them.
+// walk reads the segments of a lineage in order, and collects the requested transactions in a History.
 type walk struct {
 	HistoryRequest
 	h       *History
@@ -24,7 +24,7 @@ type walk struct {
 	open  *transaction
 }
 
-// transaction is one whose end has not been read yet.
+// transaction is a transaction whose last event has not been read yet.
 type transaction struct {
 	gtid      topology.GTIDSet
 	committed time.Time
@@ -36,13 +36,13 @@ type transaction struct {
 	local bool
 }
 
-// emptyEvents are the events of a transaction that changes nothing: its name, BEGIN and COMMIT.
+// emptyEvents is the number of events in an empty transaction: GTID, BEGIN and COMMIT.
 const emptyEvents = 3
 
 // errStop ends the reading of a timeline: at the target, or at the fork.
 var errStop = errors.New("nothing more is wanted")
 
-// lineage walks from the snapshot's timeline to the last one.
+// lineage reads the timelines in order, from the snapshot's to the last.
 func (w *walk) lineage(ctx context.Context) error {
 	from := max(w.FromTimeline, snapshot.FirstTimeline)
 	first := slices.IndexFunc(w.Lineage, func(t snapshot.Timeline) bool { return t.Number == from })
@@ -68,12 +68,12 @@ func (w *walk) lineage(ctx context.Context) error {
 
 func (w *walk) isLast() bool { return w.at == len(w.Lineage)-1 }
 
-// atFork says that an ancestor has given all that the later timelines inherit.
+// atFork reports whether all transactions that later timelines inherit from the current one have been read.
 func (w *walk) atFork() bool {
 	return !w.isLast() && w.met.Contains(w.Lineage.Inherited(w.at, w.Lineage[w.at+1].Fork))
 }
 
-// timeline reads the stores in turn, until none adds anything. It fails if a store is known to hold more than was read.
+// timeline reads the current timeline from each store in turn, until none adds anything. It fails if a store is known to hold more.
 func (w *walk) timeline(ctx context.Context) error {
 	defer w.noteIdleTime()
 	failures, someWhole := make([]error, len(w.shelves)), false
@@ -108,7 +108,7 @@ func (w *walk) timeline(ctx context.Context) error {
 	return nil
 }
 
-// noteIdleTime moves Until to the last time at which the timeline had nothing more than was met.
+// noteIdleTime advances History.Until to the latest idle marker whose transactions have all been read.
 func (w *walk) noteIdleTime() {
 	t := w.Lineage[w.at]
 	for _, s := range w.shelves {
@@ -118,11 +118,12 @@ func (w *walk) noteIdleTime() {
 	}
 }
 
+// skipped adds to History.Skipped the failures that another store made up for.
 func (w *walk) skipped(failures []error) {
 	w.h.Skipped = append(w.h.Skipped, slices.DeleteFunc(failures, func(err error) bool { return err == nil })...)
 }
 
-// behind reports whether a store knows of transactions of the timeline that were not met. Then there is an error that names them.
+// behind reports whether a store knows of transactions of the timeline that were not read. If so, the error names them.
 func (w *walk) behind(ctx context.Context, s *shelf) (bool, error) {
 	t := w.Lineage[w.at]
 	last, _, err := s.headerUpTo(ctx, s.of(t.Number))
@@ -135,13 +136,13 @@ func (w *walk) behind(ctx context.Context, s *shelf) (bool, error) {
 	return false, nil
 }
 
-// lacking returns the transactions of a set, known at a segment, that belong to the history and were not met.
+// lacking returns the GTIDs of set, known at a segment, that belong to the history and have not been read.
 func (w *walk) lacking(s *shelf, in Segment, set topology.GTIDSet) topology.GTIDSet {
 	missing := w.Lineage.Inherited(w.at, set).Minus(w.met)
 	return missing.Minus(s.lost(w.Lineage[w.at], in, Later(in.First, in.Tip.Committed), missing))
 }
 
-// checkEnd says what the end of the log lacks of the target.
+// checkEnd returns an error if the log has ended before the requested point.
 func (w *walk) checkEnd() error {
 	t := w.Lineage.Last()
 	switch missing := t.Fork.Minus(w.met); {
@@ -225,7 +226,7 @@ func (w *walk) follows(s *shelf, before *Segment, segment Segment) error {
 	return nil
 }
 
-// segment takes the transactions of one segment.
+// segment adds the requested transactions of one segment to the history.
 func (w *walk) segment(s *shelf, segment Segment) error {
 	w.h.steps = append(w.h.steps, step{segmentAt: segmentAt{s, segment.SegmentID}})
 	w.h.Segments++
@@ -253,7 +254,7 @@ func (w *walk) segment(s *shelf, segment Segment) error {
 	return err
 }
 
-// begin decides on a transaction by its first event.
+// begin decides from a transaction's first event whether to read it, skip it or stop the walk.
 func (w *walk) begin(s *shelf, segment Segment, e Event) error {
 	w.open = nil
 	t, late := w.Lineage[w.at], !w.ToTime.IsZero() && e.Committed.After(w.ToTime)
@@ -280,7 +281,7 @@ func (w *walk) begin(s *shelf, segment Segment, e Event) error {
 	return nil
 }
 
-// beyondFork is called for a transaction that an ancestor has, and the lineage has not. late says that it is after ToTime.
+// beyondFork handles a transaction that an ancestor timeline logged after the fork. late means that it was committed after ToTime.
 func (w *walk) beyondFork(late bool) error {
 	if w.isLast() { // it was shipped in doubt
 		return nil
@@ -299,7 +300,7 @@ func (w *walk) beyondFork(late bool) error {
 	return nil
 }
 
-// end takes the open transaction, or leaves it out.
+// end adds the open transaction to the history, unless it was lost in a promotion.
 func (w *walk) end() error {
 	t, h := w.open, w.h
 	w.open, w.met = nil, w.met.Union(t.gtid)

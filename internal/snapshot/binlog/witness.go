@@ -12,15 +12,15 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Witness holds the server that is backed up against its master. It tells until when the server's data is the master's, and
-// which transactions only the server has. One Witness serves all shippers and snapshots of a server.
+// Witness compares the backed-up server with its master. It finds how current the server's data is, and which transactions are errant.
+// All shippers and snapshots of a server share one.
 type Witness struct {
 	mu       sync.Mutex
 	past     Past
 	standing standing
 }
 
-// Past is what the stores hold of the current timeline.
+// Past summarizes the stored backups of the current timeline: their servers, GTIDs and last transaction.
 type Past struct {
 	// Servers are the UUIDs of those that it was last taken from.
 	Servers []string
@@ -36,23 +36,24 @@ type Inspector interface {
 	Change(ctx context.Context, set topology.GTIDSet) (string, error)
 }
 
-// Recall gives the witness what it begins with when it meets a server for the first time.
+// Recall sets the stored history that is the starting point for a server that is seen for the first time.
 func (w *Witness) Recall(past Past) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.past = past
 }
 
-// Log returns the server's log with a State that is held against the master.
+// Log wraps a server's log so that its State also has the results of the comparison with the master.
 func (w *Witness) Log(server Log, chain func() Chain) Log { return witnessed{server, w, chain} }
 
+// witnessed is a Log whose State compares the server with its master.
 type witnessed struct {
 	Log
 	witness *Witness
 	chain   func() Chain
 }
 
-// State implements Log.
+// State implements Log. It adds the server's role, errant transactions and freshness.
 func (l witnessed) State(ctx context.Context) (State, error) {
 	w := l.witness
 	w.mu.Lock()
@@ -88,10 +89,10 @@ func (l witnessed) State(ctx context.Context) (State, error) {
 	return server, nil
 }
 
-// answerHolds is for how long the leader's word on the master counts. The leader is asked once a second.
+// answerHolds is how long the leader's report about the master stays valid. The leader is asked once a second.
 const answerHolds = 5 * time.Second
 
-// nextAnswer waits for what the leader says after a moment: the server may just have been promoted.
+// nextAnswer waits for a report from the leader that is newer than moment, because the server may just have been promoted.
 func (l witnessed) nextAnswer(ctx context.Context, moment time.Time) Chain {
 	for {
 		chain := l.chain()
@@ -109,7 +110,7 @@ func (c Chain) asOf(moment time.Time) Chain {
 	return c
 }
 
-// standing is what is known of a server's part in replication.
+// standing tracks whether the backed-up server is a master or a replica, and which of its own transactions are errant.
 type standing struct {
 	uuid string
 	// replica says that it is not the master. linked says that it was seen with a link since it last was.
@@ -120,7 +121,7 @@ type standing struct {
 	known, local, errant, harmless topology.GTIDSet
 }
 
-// recalled returns the standing of a server by the stores. What a server holds when it is first backed up is taken for the master's.
+// recalled derives a server's role from the stored backups. What a server holds at its first backup counts as the master's.
 func recalled(past Past, server State) standing {
 	s := standing{uuid: server.UUID, known: past.GTIDs.OfServer(server.UUID), local: past.Errant, errant: past.Errant}
 	switch role := past.Roles[server.UUID]; {
@@ -138,7 +139,8 @@ func recalled(past Past, server State) standing {
 	return s
 }
 
-// looksLikeReplica judges by the server alone. One that has stopped receiving and takes writes was promoted by hand.
+// looksLikeReplica guesses the role from the server's state alone. A server that has stopped receiving and takes writes was promoted by
+// hand.
 func (s standing) looksLikeReplica(server State) bool {
 	switch {
 	case server.linked() && !server.Disconnected:
@@ -155,7 +157,7 @@ func (s standing) disputed(server State, chain Chain) bool {
 		(!s.looksLikeReplica(server) || !s.known.Union(chain.Master.Executed).Contains(server.own()))
 }
 
-// after returns the standing after a look at the server.
+// after returns the new role and errant transactions after a probe of the server.
 func (s standing) after(server State, chain Chain) standing {
 	own, master := server.own(), chain.Master
 	next := standing{uuid: s.uuid, replica: true, linked: s.linked || server.linked(), known: own, harmless: s.harmless.Common(own)}
@@ -172,7 +174,7 @@ func (s standing) after(server State, chain Chain) standing {
 	return next
 }
 
-// freshness returns the values of State.Fresh and State.Behind.
+// freshness returns the last time at which the server had all of the master's data, or else why it is behind.
 func (s standing) freshness(server State, chain Chain, now time.Time) (fresh time.Time, behind string) {
 	master := chain.Master
 	switch {

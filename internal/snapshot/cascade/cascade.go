@@ -26,7 +26,7 @@ func KeysOf(table snapshot.TableID, create string) []Key {
 	return keys
 }
 
-// ReadKeys is KeysOf for those who must not miss a key. If certain is false, the table may have others.
+// ReadKeys returns the foreign keys in a CREATE TABLE, for callers that must not miss one. If certain is false, there may be others.
 func ReadKeys(table snapshot.TableID, create string) (keys []Key, certain bool) {
 	found, certain := sqltext.ForeignKeys(create)
 	for _, k := range found {
@@ -37,10 +37,10 @@ func ReadKeys(table snapshot.TableID, create string) (keys []Key, certain bool) 
 	return keys, certain
 }
 
-// Graph has the foreign keys that change rows, by their parents.
+// Graph maps each parent table to the foreign keys that cascade its changes to child rows.
 type Graph map[snapshot.TableID][]Key
 
-// GraphOf returns the graph of some tables' keys.
+// GraphOf returns the cascading foreign keys of the tables, by parent.
 func GraphOf(tables []snapshot.Table) Graph {
 	g := Graph{}
 	for _, t := range tables {
@@ -49,7 +49,7 @@ func GraphOf(tables []snapshot.Table) Graph {
 	return g
 }
 
-// Add takes those of the keys that change rows.
+// Add adds the keys whose ON DELETE or ON UPDATE action changes rows, and ignores the others.
 func (g Graph) Add(keys ...Key) {
 	for _, k := range keys {
 		if k.OnDelete.ChangesRows() || k.OnUpdate.ChangesRows() {
@@ -58,7 +58,7 @@ func (g Graph) Add(keys ...Key) {
 	}
 }
 
-// Rename moves the keys from and to a table, as the server does. That also renames the keys whose names it has generated.
+// Rename updates the keys from and to a renamed table. As MySQL does, it also renames the keys that have generated names.
 func (g Graph) Rename(from, to snapshot.TableID) {
 	const generated = "_ibfk_"
 	moved := g[from]
@@ -90,12 +90,12 @@ type Cause struct {
 	Column string
 }
 
-// Follow returns what foreign keys may do to other tables after a change. An update counts as one of every column.
+// Follow returns the changes that foreign keys may cascade to other tables. An update counts as an update of every column.
 func (g Graph) Follow(first Change) []Change {
 	return slices.DeleteFunc(g.Reach([]Cause{{Change: first}}), func(c Change) bool { return c.Table == first.Table })
 }
 
-// Reach returns what foreign keys may do after the causes, over any number of levels, the nearest first.
+// Reach returns the changes that foreign keys may cascade from the causes, over any number of levels, the nearest first.
 func (g Graph) Reach(causes []Cause) (reached []Change) {
 	causes = slices.Clone(causes)
 	followed, listed := map[Cause]bool{}, map[Change]bool{}

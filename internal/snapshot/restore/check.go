@@ -35,13 +35,13 @@ func (e *DiffersError) Error() string {
 		printable.List(e.Names, mostNames))
 }
 
-// mostNames bounds how many names a sentence has.
+// mostNames is the most object names that one message lists.
 const mostNames = 5
 
-// ErrPoint means that a restore has other transactions than were asked for.
+// ErrPoint means that the restored server's GTID set is not the requested one.
 var ErrPoint = errors.New("it is not at the point that was asked for")
 
-// Reaches returns the transactions that the restore is to hold in the end.
+// Reaches returns the GTID set that the server has once the restore is complete.
 func (c Choice) Reaches() topology.GTIDSet {
 	if c.History == nil {
 		return c.Manifest.GTIDs
@@ -60,14 +60,14 @@ func (c Choice) checkPoint(delivered topology.GTIDSet) error {
 	return nil
 }
 
-// replaying is a server that holds the snapshot, as a restore or a drill gives it to playChecked.
+// replaying is a server that holds the snapshot, and on which the binary log is replayed and checked.
 type replaying struct {
 	binlog.Player
 	Readable
 	executed Executed
 }
 
-// checkExecuted checks the point that the server is at, and puts it into result.
+// checkExecuted reads the server's gtid_executed into result, and verifies that it is the requested point.
 func (c Choice) checkExecuted(ctx context.Context, read Executed, result *Result) error {
 	executed, err := read(ctx)
 	if err != nil {
@@ -77,8 +77,8 @@ func (c Choice) checkExecuted(ctx context.Context, read Executed, result *Result
 	return c.checkPoint(executed)
 }
 
-// playChecked replays the binary log. It halts at the newer snapshot, if there is one, and compares the server with that. In the
-// end it checks the point.
+// playChecked replays the binary log. If it passes a newer snapshot, it pauses there and compares the server with that. At the end
+// it verifies gtid_executed.
 func (c Choice) playChecked(ctx context.Context, server replaying, o Options, result *Result) error {
 	schema, err := c.Schema(ctx)
 	if err != nil {
@@ -204,11 +204,11 @@ func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, r
 
 func rowsOfTable(id snapshot.TableID) string { return "rows of table " + id.String() }
 
-// newerNote is the subject of the note on what differs from the newer snapshot.
+// newerNote is the Note.Of of the note that lists the differences from the newer snapshot.
 const newerNote = "newer snapshot"
 
-// judge ends a restore in which these objects differ from the newer snapshot. If the older one was asked for by its name, the
-// restore goes on, and the result says what differs: that may be the only way to the data.
+// judge returns a DiffersError if any objects (names) differ from the newer snapshot. If the older snapshot was requested by
+// name, it only adds a note to result: that restore may be the only way to the data.
 func (c Choice) judge(names []string, result *Result) error {
 	if len(names) == 0 {
 		return nil
@@ -221,7 +221,7 @@ func (c Choice) judge(names []string, result *Result) error {
 	return nil
 }
 
-// within returns what a restore with these options brings of a schema.
+// within returns the part of a schema that a restore with these options includes.
 func (o Options) within(s snapshot.Schema) snapshot.Schema {
 	outside := func(id snapshot.TableID) bool { return !o.part.Empty() && !o.part.Has(id) }
 	s.Databases = slices.DeleteFunc(slices.Clone(s.Databases), func(d snapshot.Database) bool {
@@ -237,7 +237,8 @@ func (o Options) within(s snapshot.Schema) snapshot.Schema {
 	return s
 }
 
-// Passes reports whether a newer logical snapshot holds a transaction of the replay, and the chosen one was not asked for by name.
+// Passes reports whether a newer logical snapshot already holds a transaction of the replay. It is false if the chosen snapshot was
+// requested by name.
 func (c Choice) Passes(gtid topology.GTIDSet) bool {
 	return c.newer != nil && c.newer.Logical() && c.wanted.Snapshot == "" && c.newer.GTIDs.Contains(gtid)
 }

@@ -97,7 +97,7 @@ func (e *OlderError) Error() string {
 		e.Lacks, e.Newer.ID, e.Newer.Diverged)
 }
 
-// AmbiguousError means that two timelines could be meant.
+// AmbiguousError means that the requested point could be on either of two timelines, so the operator must name one.
 type AmbiguousError struct {
 	// Current is the one that a restore follows unless it is told otherwise.
 	Current, Other uint64
@@ -154,7 +154,7 @@ func (s *choosing) pick(ctx context.Context) (c Choice, err error) {
 	return c, nil
 }
 
-// follow adds the binary log to the picked snapshot. After an error the choice has no lease.
+// follow adds the binary log to replay to the chosen snapshot. On an error it releases the snapshot's lease.
 func (s *choosing) follow(ctx context.Context, c *Choice) (err error) {
 	defer func() {
 		if c.Earlier = s.independent(c.Manifest); err != nil {
@@ -261,13 +261,13 @@ func (s *choosing) snapshot(ctx context.Context) (from snapshot.NamedStore, m sn
 	return from, m, err
 }
 
-// precedes reports whether a snapshot is a moment of the wanted history.
+// precedes reports whether a snapshot belongs to the requested history, has not diverged, and is not after the requested point.
 func (s *choosing) precedes(m snapshot.Manifest) bool {
 	return m.Diverged.Empty() && s.line.Holds(m) && (s.ToTime.IsZero() || !m.Point.After(s.ToTime)) &&
 		(s.ToGTIDs.Empty() || s.ToGTIDs.Contains(m.GTIDs)) && (s.Before.Empty() || !m.GTIDs.Contains(s.Before))
 }
 
-// past reports whether a snapshot holds more than was asked for. A GTID set that it lacks a part of is still ahead of it.
+// past reports whether a snapshot is after the requested point. It is not if it lacks a part of the requested GTID set.
 func (s *choosing) past(m snapshot.Manifest) bool {
 	return !s.ToTime.IsZero() && m.Point.After(s.ToTime) || !s.Before.Empty() && m.GTIDs.Contains(s.Before) ||
 		!s.ToGTIDs.Empty() && m.GTIDs.Contains(s.ToGTIDs) && !s.ToGTIDs.Contains(m.GTIDs)
@@ -289,7 +289,7 @@ func (s *choosing) history(ctx context.Context, m snapshot.Manifest) (*binlog.Hi
 	return h, s.unreadable(ctx, m, h.Until)
 }
 
-// ambiguity says why the person has to name the timeline, if they have not.
+// ambiguity returns an AmbiguousError if two timelines could be meant and the operator has named none.
 func (s *choosing) ambiguity(h *binlog.History) error {
 	t := s.line.Last()
 	switch {
@@ -304,7 +304,7 @@ func (s *choosing) ambiguity(h *binlog.History) error {
 	return nil
 }
 
-// shortfall says what a newer snapshot shows to be missing from a restore.
+// shortfall returns an error if a newer snapshot holds transactions that snapshot m and its binary log lack.
 func (s *choosing) shortfall(m snapshot.Manifest, h *binlog.History) error {
 	reached := m.GTIDs.Union(h.GTIDs).Union(h.LeftOut)
 	for _, newer := range s.held {
@@ -315,7 +315,7 @@ func (s *choosing) shortfall(m snapshot.Manifest, h *binlog.History) error {
 	return nil
 }
 
-// older returns an OlderError if a restore to the end lacks transactions of the master that a diverged snapshot holds.
+// older returns an OlderError if a full restore lacks transactions of the master that a diverged snapshot holds.
 func (s *choosing) older(c Choice) error {
 	if !s.ToTime.IsZero() || !c.wanted.ToGTIDs.Empty() || !s.Before.Empty() {
 		return nil
@@ -338,7 +338,7 @@ func (s *choosing) older(c Choice) error {
 	return nil
 }
 
-// unreadable says that a snapshot which cannot be read is newer than m, and than the time until which the restore lacks nothing.
+// unreadable returns ErrUnreadable if an unreadable snapshot is newer than both m and until, the time that the restore reaches.
 func (s *choosing) unreadable(ctx context.Context, m snapshot.Manifest, until time.Time) error {
 	if len(s.unread) == 0 || s.line.Last().Number != s.timelines.Current().Number {
 		return nil

@@ -129,6 +129,7 @@ func subject(kind, name string, id snapshot.TableID) Difference {
 	return Difference{Of: kind + " " + name, kind: kind, id: id}
 }
 
+// accountSubject returns a Difference that only names an account.
 func accountSubject(a snapshot.Account) Difference {
 	return subject(kindAccount, a.User+"@"+a.Host, snapshot.TableID{Name: a.User})
 }

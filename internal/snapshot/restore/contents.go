@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Contents is a snapshot for a reader that is not a server, such as an export.
+// Contents gives access to a snapshot's schema and rows without a MySQL server, as for an export.
 type Contents struct {
 	Job    Job
 	choice Choice
@@ -17,14 +17,14 @@ type Contents struct {
 	tables map[snapshot.TableID]snapshot.Table
 }
 
-// TableRows is a table's rows: those of Base, changed by each of Deltas in order. Count rows are there in the end.
+// TableRows is the rows of a table: Base, with each of Deltas applied in order. Count is the final number of rows.
 type TableRows struct {
 	Base   Rows
 	Deltas []DeltaRows
 	Count  int64
 }
 
-// DeltaRows are the keys of the rows that go, and then the rows that come or change.
+// DeltaRows is one delta of a table: the keys to delete, and then the rows to insert or replace.
 type DeltaRows struct{ Deletes, Upserts Rows }
 
 // Contents reads the definitions of the chosen snapshot, and where its rows are.
@@ -38,7 +38,7 @@ func (c Choice) Contents(ctx context.Context) (Contents, error) {
 	return Contents{Job: stored.job, choice: c, stored: stored, tables: tables}, err
 }
 
-// Notes says what the snapshot does not hold exactly.
+// Notes returns the warnings about what the snapshot does not hold exactly.
 func (c Contents) Notes() []snapshot.Note { return c.stored.notes }
 
 // Rows returns iterators that download and verify the rows of a table when they are called. Base fails at its end unless the

@@ -30,7 +30,7 @@ func (c Contents) Part(tables []snapshot.TableID, databases []string) (Contents,
 // onTable finds the table in a trigger's statement, whose head the server writes itself.
 var onTable = regexp.MustCompile("(?s) (?:BEFORE|AFTER) (?:INSERT|UPDATE|DELETE) ON (`(?:[^`]|``)+`|\"(?:[^\"]|\"\")+\") FOR EACH ROW")
 
-// triggeredBy is the name of a trigger's table, and empty for other objects.
+// triggeredBy returns the name of a trigger's table, or "" for other objects.
 func triggeredBy(o snapshot.Object) string {
 	m := onTable.FindStringSubmatch(o.Create)
 	if o.Kind != "trigger" || m == nil {

@@ -20,7 +20,7 @@ type DamagedError struct {
 // Unwrap returns the cause.
 func (e *DamagedError) Unwrap() error { return e.error }
 
-// damaged turns the error of loading m into a DamagedError, if it is one of damage.
+// damaged wraps an error from loading m in a DamagedError, if it reports damage.
 func (s *choosing) damaged(err error, m snapshot.Manifest, resumed bool) error {
 	if m.ID == "" || !errors.Is(err, snapshot.ErrDamaged) {
 		return err
@@ -28,14 +28,14 @@ func (s *choosing) damaged(err error, m snapshot.Manifest, resumed bool) error {
 	return &DamagedError{error: err, Resumed: resumed, Avoidable: s.independent(m) != ""}
 }
 
-// avoids reports whether a restore goes around a snapshot that a verification has marked. It does not where another store may have
-// the damaged piece, or where no binary log was asked for: the wanted tables may be whole.
+// avoids reports whether a restore skips a snapshot that is marked as damaged. It does not if another store may have the damaged
+// piece, or if no binary log is requested: the wanted tables may be intact.
 func (s *choosing) avoids(h snapshot.StoredSnapshot) bool {
 	return h.Damage != "" && h.Logical() && len(h.Places) == 1 && !s.SnapshotOnly && s.independent(h.Manifest) != ""
 }
 
-// independent names an earlier logical snapshot that shares no piece with m. Failing that it names the full snapshot that m goes
-// back to, which shares no delta with it. It returns "" if there is neither.
+// independent returns the ID of an earlier logical snapshot that shares no data with m, or else of the full snapshot that m builds
+// on, which shares no delta with it. It returns "" if there is neither.
 func (s *choosing) independent(m snapshot.Manifest) (id string) {
 	for _, h := range slices.Backward(s.held) {
 		if h.Logical() && h.Damage == "" && h.Point.Before(m.Point) && s.precedes(h.Manifest) {
@@ -47,7 +47,7 @@ func (s *choosing) independent(m snapshot.Manifest) (id string) {
 	return id
 }
 
-// Around says which damaged snapshot the restore goes around. It is empty if there is none.
+// Around returns a sentence that names the damaged snapshot that the restore skips, or "" if there is none.
 func (c Choice) Around() string {
 	if c.around == "" || c.History == nil {
 		return ""

@@ -23,6 +23,7 @@ func compareDefinitions(want, have snapshot.Schema, exact bool) []Difference {
 	return CompareSchemas(essentials(want, exact), essentials(have, exact))
 }
 
+// essentials strips a schema down to what compareDefinitions compares.
 func essentials(s snapshot.Schema, exact bool) (e snapshot.Schema) {
 	text := func(create string, without *regexp.Regexp) string {
 		if !exact {

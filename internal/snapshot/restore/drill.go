@@ -71,8 +71,8 @@ type Drills struct {
 	Progress   func(Progress) // may be nil
 }
 
-// Run drills what a restore would use: the newest snapshot and the binary log after it, or else the named snapshot alone. If
-// a restore would be refused, the drill fails, and still tests the snapshot. The report is empty when there is no snapshot.
+// Run test-restores what a restore would use: the newest snapshot and the binary log after it, or the named snapshot alone. If a restore
+// would be refused, the drill fails, but still tests the snapshot. The report is empty if there is no snapshot.
 func (d Drills) Run(ctx context.Context, name string) (snapshot.DrillReport, error) {
 	c, err := PlanNew(ctx, d.Repository, Wanted{Snapshot: name, SnapshotOnly: name != "", IncludeDiverged: name != "", LeasePurpose: "drill"},
 		Faster, d.machine())
@@ -240,14 +240,14 @@ func (d *drill) restore(ctx context.Context, server DrillServer) error {
 	return nil
 }
 
-// choice returns what the drill restores.
+// choice returns the snapshot and binary log that the drill restores.
 func (d *drill) choice() Choice {
 	c := d.chosen
 	c.From.Store, c.codec, c.Manifest, c.History = d.Store, d.Codec, d.Manifest, d.History
 	return c
 }
 
-// drilled is the server of a drill as the checks of a replay read it.
+// drilled adapts a DrillServer to the Readable interface, for the checks of a replay.
 type drilled struct{ DrillServer }
 
 // Read implements Readable.

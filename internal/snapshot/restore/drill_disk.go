@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// Disk is where the server of a drill keeps its files. The dump slave may have its own on the same one.
+// Disk is the file system of a drill's temporary server. The dump slave may keep its data on the same one.
 type Disk interface {
 	// Free returns the directory, and how many bytes are free there.
 	Free() (dir string, bytes int64, err error)
 }
 
-// leastDisk is about the least that the drill's server takes: the rows with their keys, or the files, and the replayed log twice.
+// leastDisk estimates the least disk space that the drill needs: the rows and their keys, or the files, plus twice the replayed log.
 func (r DrillRequest) leastDisk() int64 {
 	bytes := r.Manifest.Totals.Bytes
 	if r.Manifest.Logical() {
@@ -24,8 +24,8 @@ func (r DrillRequest) leastDisk() int64 {
 	return bytes
 }
 
-// sparingDisk runs do unless the disk has too little room for needed bytes. It cancels do before the last tenth of the free
-// space is used, for indexes may take much more than the rows.
+// sparingDisk runs do if the disk has room for needed bytes. It cancels do before the last tenth of the free space is used, because
+// indexes may take much more than the rows.
 func sparingDisk(ctx context.Context, disk Disk, needed int64, do func(context.Context) error) error {
 	const remedy = "make room, or name another directory in drill.dir or with --dir"
 	dir, free, err := disk.Free()

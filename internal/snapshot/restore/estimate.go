@@ -40,8 +40,8 @@ const (
 	PhaseStop     = "stop"
 )
 
-// Meter passes the progress of a restore on to tell: at each new phase and once a second, also while a phase reports nothing.
-// Left is then the time left of the whole restore. Call stop at the end; tell is not called afterwards.
+// Meter returns a progress callback that adds the time left of the whole restore, and calls tell at each new phase and once a second.
+// Call stop at the end; tell is not called afterwards.
 func (c Choice) Meter(processors int, tell func(Progress)) (report func(Progress), stop func()) {
 	var m meter
 	m.load, m.replay = c.estimate(processors)
@@ -73,7 +73,7 @@ func (c Choice) Meter(processors int, tell func(Progress)) (report func(Progress
 	return report, func() { close(stopped); ticking.Wait() }
 }
 
-// meter works out the time left from the estimate, until a phase knows its own rate.
+// meter computes the time left of a restore: from the estimate at first, and then from the rate that a phase reports.
 type meter struct {
 	load, replay time.Duration // the estimate
 	began        time.Time     // of the load, and then of the replay
@@ -82,7 +82,7 @@ type meter struct {
 	ends time.Time
 }
 
-// note takes a report, and says whether a phase begins with it.
+// note records a progress report, and reports whether it starts a new phase.
 func (m *meter) note(p Progress, now time.Time) (begins bool) {
 	begins, m.last = p.Phase != m.last.Phase, p
 	if begins && p.Phase == PhaseReplay {
@@ -94,6 +94,7 @@ func (m *meter) note(p Progress, now time.Time) (begins bool) {
 	return begins
 }
 
+// at returns the last progress report, with the time left as of now.
 func (m *meter) at(now time.Time) Progress {
 	p, takes, later := m.last, m.load, m.replay
 	switch p.Phase {

@@ -13,8 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
-// causesOf returns the names that a statement may have if it explains a difference between two schemas: the object's own, and
-// those of the objects whose statements change it too.
+// causesOf returns the objects that a logged statement could name to explain a schema difference: the object itself, and those
+// whose DDL changes it indirectly.
 func causesOf(d Difference, older, newer snapshot.Schema) binlog.Scope {
 	var others []snapshot.TableID
 	switch d.kind {
@@ -48,7 +48,7 @@ func objectOf(d Difference, s snapshot.Schema) snapshot.Object {
 	return snapshot.Object{}
 }
 
-// tableOf is the zero value if the schema lacks the table.
+// tableOf returns a table of the schema, or the zero value if there is none.
 func tableOf(id snapshot.TableID, s snapshot.Schema) snapshot.Table {
 	for _, t := range s.Tables {
 		if t.ID() == id {
@@ -62,6 +62,7 @@ func foreignKeysOf(id snapshot.TableID, s snapshot.Schema) []cascade.Key {
 	return cascade.KeysOf(id, tableOf(id, s).Create)
 }
 
+// grantsOf returns the GRANT statements of the account that d is about.
 func grantsOf(d Difference, s snapshot.Schema) []string {
 	for _, a := range s.Accounts {
 		if accountSubject(a).Of == d.Of {
@@ -87,7 +88,7 @@ func regrantedRoutines(was, is []string) (routines []snapshot.TableID) {
 	return routines
 }
 
-// usedBy returns the tables, views and functions whose names a view has, also through other views.
+// usedBy returns the tables, views and functions that a view refers to, directly or through other views.
 func usedBy(view snapshot.Object, s snapshot.Schema) (used []snapshot.TableID) {
 	for texts := []string{view.Create}; len(texts) > 0; texts = texts[1:] {
 		add := func(id snapshot.TableID) bool {
@@ -109,10 +110,11 @@ func usedBy(view snapshot.Object, s snapshot.Schema) (used []snapshot.TableID) {
 	return used
 }
 
-// lastRun finds the end of an event's schedule, and whether the event outlasts it.
+// lastRun matches the end time of a scheduled event, and its ON COMPLETION [NOT] PRESERVE clause.
 var lastRun = regexp.MustCompile(`(?: (?:AT|ENDS) '([^']+)')? ON COMPLETION (NOT )?PRESERVE`)
 
-// expired reports whether the difference is an event that the server may have dropped by itself until then, which it does not always log.
+// expired reports whether the difference is a scheduled event that the server may have dropped by itself before then. MySQL does
+// not always log that.
 func expired(d Difference, older snapshot.Schema, then time.Time) bool {
 	const eastmost = 14 * time.Hour // the schedule is in the event's time zone
 	if d.kind != "event" || !d.Extra {

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Method says from which kind of snapshot a new server is restored.
+// Method selects whether a new server is restored from a physical base or from a logical snapshot.
 type Method string
 
 // Faster leaves the choice to an estimate. Physical is a physical base, Logical a logical snapshot; the binary log follows either.
@@ -23,7 +23,7 @@ const (
 	Logical  Method = "logical"
 )
 
-// Machine is where a new server is made.
+// Machine describes the host on which a new server is restored.
 type Machine struct {
 	// Version returns the version of its mysqld. It is called only if there is a physical base.
 	Version func(context.Context) (string, error)
@@ -31,7 +31,7 @@ type Machine struct {
 	Processors int
 }
 
-// Plan is the choice for a new server.
+// Plan is the snapshot and binary log that a new server is restored from, with the reason and a fallback.
 type Plan struct {
 	Choice
 	// Why says for which reason this kind of snapshot was chosen. It is empty if there is no physical base.
@@ -40,7 +40,7 @@ type Plan struct {
 	instead *way
 }
 
-// Release ends the leases of both choices.
+// Release ends the leases of the chosen snapshot and of its fallback.
 func (p Plan) Release() {
 	p.Choice.Release()
 	if p.instead != nil {
@@ -70,6 +70,7 @@ func (p *Plan) FallBack(ctx context.Context) bool {
 	return true
 }
 
+// asked is the Plan.Why of a restore method that the operator requested.
 const asked = "it was asked for"
 
 // ErrMethod means that the kind of snapshot that was asked for cannot be restored.
@@ -124,7 +125,7 @@ func PlanNew(ctx context.Context, repository *snapshot.Repository, w Wanted, met
 	return Plan{Choice: base.choice, Why: why}, err
 }
 
-// way is a snapshot that a new server may be made from. Its binary log is read only when it is needed.
+// way is a snapshot that a new server could be restored from. Its binary log is read only when it is needed.
 type way struct {
 	choosing *choosing
 	choice   Choice
@@ -132,20 +133,22 @@ type way struct {
 	followed bool
 }
 
+// pickWay chooses a snapshot for the wanted point, without reading the binary log.
 func pickWay(ctx context.Context, repository *snapshot.Repository, wanted Wanted) *way {
 	w := &way{choosing: &choosing{Wanted: wanted, repository: repository}}
 	w.choice, w.err = w.choosing.pick(ctx)
 	return w
 }
 
+// follow reads the binary log after the snapshot, at most once.
 func (w *way) follow(ctx context.Context) {
 	if w.err == nil && !w.followed {
 		w.err, w.followed = w.choosing.follow(ctx, &w.choice), true
 	}
 }
 
-// weighWays reads the binary log after the newer snapshot, which both ways need. It reads the log before that only if the older
-// snapshot would win by what the manifests and the store's listing say.
+// weighWays chooses between a logical snapshot and a physical base. It reads the binary log after the newer one, which both
+// need. It reads the earlier log only if the older one would win by the manifests and the store's listing.
 func weighWays(ctx context.Context, method Method, logical, base *way, processors int) (chosen Method, why string, err error) {
 	older, newer, olderMethod := base, logical, Physical
 	if logical.err != nil || base.err == nil && base.choice.Manifest.Point.After(logical.choice.Manifest.Point) {
@@ -170,7 +173,7 @@ func weighWays(ctx context.Context, method Method, logical, base *way, processor
 	}
 }
 
-// presuming returns the choice with the least binary log that would take it as far as a newer one. It serves only an estimate.
+// presuming returns c with the least binary log that would take it as far as newer. The result serves only for a time estimate.
 func (c Choice) presuming(ctx context.Context, newer Choice) Choice {
 	c.History = &binlog.History{GTIDs: newer.Reaches().Minus(c.Manifest.GTIDs)}
 	// A store that cannot be listed is reported by the restore.
@@ -181,7 +184,7 @@ func (c Choice) presuming(ctx context.Context, newer Choice) Choice {
 	return c
 }
 
-// checkNamed says whether a snapshot that was named, or begun, can be restored by that method with a mysqld of that version.
+// checkNamed verifies that a named or partly restored snapshot can be restored by that method, with a mysqld of that version.
 func checkNamed(m snapshot.Manifest, method Method, version string) error {
 	switch {
 	case m.Physical && method == Logical:
@@ -194,7 +197,7 @@ func checkNamed(m snapshot.Manifest, method Method, version string) error {
 	return nil
 }
 
-// option is what is known of one way to restore.
+// option says how far one restore method would get, how long it would take, or why it is impossible.
 type option struct {
 	err     error // why it is not possible
 	point   time.Time
@@ -206,6 +209,7 @@ type option struct {
 	outdated bool
 }
 
+// option returns how far a restore of c would get, and how long it would take. err is why it is impossible, or nil.
 func (c Choice) option(err error, processors int) option {
 	o := option{err: err, point: c.Manifest.Point, reaches: c.Reaches()}
 	if err != nil {
@@ -217,7 +221,7 @@ func (c Choice) option(err error, processors int) option {
 	return o
 }
 
-// weigh decides between the two ways. Speed counts only where both restore the same.
+// weigh decides between a logical snapshot and a physical base. Speed counts only if both restore the same data.
 func weigh(method Method, logical, base option) (chosen Method, why string, err error) {
 	switch {
 	case base.err != nil:
@@ -247,7 +251,7 @@ func weigh(method Method, logical, base option) (chosen Method, why string, err 
 	return Logical, fmt.Sprintf("it takes about %s, and the physical base about %s", rough(logical.takes), rough(base.takes)), nil
 }
 
-// rough rounds an estimate to what it can claim.
+// rough rounds a duration to seconds, or to minutes if it is over ten minutes.
 func rough(d time.Duration) time.Duration {
 	if d > 10*time.Minute {
 		return d.Round(time.Minute)

@@ -62,14 +62,14 @@ func (s *choosing) findNewer(ctx context.Context, c *Choice) error {
 
 func sameSeries(a, b string) bool { return topology.SeriesOf(a) == topology.SeriesOf(b) }
 
-// loadDamagedToo also loads a snapshot that has lost rows. Its definitions and its sums are right.
+// loadDamagedToo loads a manifest even if its snapshot has lost rows. Its definitions and sums are still right.
 func (s *choosing) loadDamagedToo(ctx context.Context, h snapshot.StoredSnapshot) (snapshot.NamedStore, snapshot.Manifest, error) {
 	h.Damage = ""
 	return s.repository.Load(ctx, h)
 }
 
-// findUnproved follows the snapshots from older to n. Each has compared a table with the binary log, or derived it from the log,
-// unless it had to read that table whole.
+// findUnproved records in n the tables whose rows no snapshot since older has checked against the binary log. A snapshot checks
+// a table, or derives it from the log, unless it had to read the table in full.
 func (s *choosing) findUnproved(ctx context.Context, n *newerSnapshot, older snapshot.Manifest, passed []snapshot.StoredSnapshot) {
 	var before snapshot.Manifest
 	for _, h := range s.held {

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Workshop makes the temporary server on which the binary log is replayed for a part of a backup.
+// Workshop starts the temporary server on which the binary log is replayed when only some tables are restored.
 type Workshop interface {
 	// Defines reports whether a statement of the history may change a definition in scope, or rows without row events.
 	Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error)
@@ -169,7 +169,7 @@ func (e *TemporaryError) Error() string { return "temporary server: " + e.error.
 // Unwrap returns the cause.
 func (e *TemporaryError) Unwrap() error { return e.error }
 
-// scopeOf returns the names whose definitions a part depends on.
+// scopeOf returns the objects whose definitions the restore of the selected tables depends on.
 func scopeOf(part Selection, needed []snapshot.Table, schema snapshot.Schema) binlog.Scope {
 	scope := binlog.Scope{Databases: part.Databases, Tables: slices.Clone(part.Tables)}
 	for _, t := range needed {
@@ -221,7 +221,7 @@ func asReplayed(objects []snapshot.Object) []snapshot.Object {
 	return objects
 }
 
-// concerns reports whether a note of the temporary server names an object of the part that could not be made there.
+// concerns reports whether a note from the temporary server is about a selected object that could not be created there.
 func concerns(n snapshot.Note, part Selection) bool {
 	kind, name, _ := strings.Cut(n.Of, " ")
 	database, _, _ := strings.Cut(name, ".")

@@ -18,7 +18,7 @@ func (c Choice) Work() int64 {
 	return work
 }
 
-// Tell reports that a phase begins.
+// Tell reports the start of a phase to the Progress callback, if there is one.
 func (o Options) Tell(phase string) {
 	if o.Progress != nil {
 		o.Progress(Progress{Phase: phase})

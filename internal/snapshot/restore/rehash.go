@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// otherRows is a table of a server whose rows are not those of a snapshot.
+// otherRows is a table whose row count or hash at a server differs from the snapshot's.
 type otherRows struct {
 	table      snapshot.Table
 	have, want snapshot.TableSummary
@@ -50,7 +50,7 @@ func rehash(ctx context.Context, point snapshot.Point, workers int, tables []sna
 	return slices.DeleteFunc(read, func(o otherRows) bool { return o.have.Rows == o.want.Rows && o.have.Sum == o.want.Sum }), nil
 }
 
-// sumOfTable returns the count and sum of all rows of t, as sumOfRange does of some.
+// sumOfTable reads all rows of a table from a server, and returns their count and content hash.
 func sumOfTable(ctx context.Context, point snapshot.Point, worker int, t snapshot.Table) (have snapshot.TableSummary, err error) {
 	ranges, err := point.Ranges(ctx, t, 1)
 	if err != nil || len(ranges) == 0 {

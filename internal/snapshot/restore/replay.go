@@ -7,7 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// replayOf describes the replay of a history on a snapshot, which has that schema. progress may be nil.
+// replayOf returns the request to replay h on snapshot m, which has that schema. progress may be nil.
 func replayOf(m snapshot.Manifest, schema snapshot.Schema, h *binlog.History, progress func(Progress)) binlog.Replay {
 	r := binlog.Replay{From: m.GTIDs, History: h, Settings: schema.Settings, LeftOut: schema.LeftOut}
 	if progress == nil {

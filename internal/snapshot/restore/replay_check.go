@@ -20,7 +20,7 @@ func (c Choice) checkReplay(ctx context.Context, server Server, o Options) error
 	return server.CheckReplay(ctx, replayOf(c.Manifest, schema, &history, nil))
 }
 
-// omit is what the options leave out of the binary log.
+// omit returns what the options exclude from the replay of the binary log.
 func (o Options) omit() binlog.Omit {
 	return binlog.Omit{Accounts: o.Without.Accounts, Events: o.Without.Events, AllButRowsOf: o.rowsOf}
 }

@@ -48,7 +48,7 @@ type Options struct {
 	part Selection
 }
 
-// reduce takes out of a job what the options leave out.
+// reduce removes from a job what the options exclude.
 func (o Options) reduce(job *Job) error {
 	o.Without.reduce(job)
 	if len(o.rowsOf) == 0 {
@@ -136,7 +136,7 @@ func (c Choice) replay(ctx context.Context, server Server, executed Executed, o 
 	return nil
 }
 
-// loadRequest describes the load of what reduce leaves of the chosen snapshot.
+// loadRequest returns the request to load the chosen snapshot into target. reduce removes what is not to be loaded.
 func (c Choice) loadRequest(target Target, o Options, reduce func(*Job) error) LoadRequest {
 	return LoadRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Target: target, Workers: o.Workers, Progress: o.Progress,
 		Reduce: func(job *Job) error {

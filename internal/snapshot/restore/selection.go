@@ -58,7 +58,7 @@ func (s Selection) Folded(settings map[string]string) Selection {
 	return folded
 }
 
-// IsOwnCopy reports whether As is the name that the part has.
+// IsOwnCopy reports whether the new name in As equals the name of a selected table or database.
 func (s Selection) IsOwnCopy() bool {
 	return s.Renames() && (slices.Contains(s.Tables, s.As) || slices.Contains(s.Databases, s.As.Database))
 }
@@ -73,7 +73,7 @@ func (e *MissingError) Error() string {
 	return fmt.Sprintf("at that point the backup holds no %s %s", e.Kind, e.Name)
 }
 
-// reduce leaves the selected part in a job. All triggers of its databases stay, for only the target knows their tables.
+// reduce limits a job to the selection. All triggers of its databases stay, because only the target knows their tables.
 func (s Selection) reduce(job *Job) error {
 	all := job.Schema
 	part := snapshot.Schema{Settings: all.Settings}
@@ -140,10 +140,11 @@ func (s Selection) withAncestors(tables []snapshot.Table) []snapshot.Table {
 	return found
 }
 
-// Without names what a restore leaves out, as for a staging server.
+// Without names what a restore leaves out (accounts, scheduled events), as for a staging server.
 type Without struct{ Accounts, Events bool }
 
-// reduce takes it out of a job. The job's name says so, for an interrupted restore must be resumed with the same choice.
+// reduce removes the excluded accounts or events from a job. It adds that to the job's ID, because an interrupted restore must be
+// resumed with the same options.
 func (w Without) reduce(job *Job) {
 	if w.Accounts {
 		job.ID += " without accounts"

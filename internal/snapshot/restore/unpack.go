@@ -22,6 +22,7 @@ func (c Choice) Unpack(ctx context.Context, dir string, o Options) error {
 // mostUnpackers bounds the memory of unpack: each worker holds a chunk as it is stored, decrypted and plain.
 const mostUnpackers = 16
 
+// unpack writes the files of a physical base into dir in parallel, and syncs them.
 func unpack(ctx context.Context, req LoadRequest, dir string) error {
 	catalog, err := snapshot.LoadCatalog(ctx, req.Store, req.Codec, req.Manifest)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Filter says which changes are asked for. The zero value asks for all but the write probes. Names match in upper and lower case,
-// because statements spell them freely where lower_case_table_names is set.
+// Filter selects changes in the binary log by table, kind and size. The zero value selects all but the write probes. Names match
+// case-insensitively, because statements spell them freely where lower_case_table_names is set.
 type Filter struct {
 	// A change must be of one of Tables or in one of Databases, if there are any, or cascade to such a table.
 	Tables    []snapshot.TableID
@@ -19,7 +19,7 @@ type Filter struct {
 	MinRows int64
 }
 
-// Apply returns the transaction with the changes that are not asked for moved to Others, and whether any is asked for.
+// Apply returns the transaction with the changes that do not match moved to Others, and whether any change matches.
 func (f Filter) Apply(t Transaction) (Transaction, bool) {
 	all := t.Changes
 	t.Changes = nil
@@ -37,11 +37,12 @@ func (f Filter) Apply(t Transaction) (Transaction, bool) {
 
 func (f Filter) takes(k Kind) bool { return len(f.Kinds) == 0 || slices.Contains(f.Kinds, k) }
 
-// asksFor reports whether the filter names the table of a cascade. MinRows does not count, for nobody has counted its rows.
+// asksFor reports whether the filter names the table of a cascade. MinRows is ignored, because cascaded rows are not counted.
 func (f Filter) asksFor(to Cascade) bool {
 	return len(f.Tables)+len(f.Databases) > 0 && f.names(Change{Database: to.Database, Table: to.Name}) && f.takes(to.Kind)
 }
 
+// names reports whether a change is to one of the filter's tables or databases. Without any, all but write probes match.
 func (f Filter) names(c Change) bool {
 	return len(f.Tables)+len(f.Databases) == 0 && !c.isWriteProbe() || len(f.TablesIn(c)) > 0 ||
 		slices.ContainsFunc(f.Databases, func(name string) bool { return strings.EqualFold(name, c.Database) })
@@ -68,7 +69,7 @@ var (
 	kinds = slices.Concat(dml, ddl, []Kind{Account, Other})
 )
 
-// KindWords are the words that ParseKinds reads.
+// KindWords returns the words that ParseKinds accepts.
 func KindWords() (words []string) {
 	for _, k := range kinds {
 		words = append(words, string(k))

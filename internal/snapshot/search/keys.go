@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Keys knows the foreign keys of a snapshot, and follows the statements after it. The zero value knows none.
+// Keys tracks the foreign keys of a snapshot through the DDL statements after it. The zero value knows none.
 type Keys struct {
 	graph cascade.Graph
 	// logged says that the server writes the rows of a cascade to its log, and folds that it keeps names in lower case.
@@ -18,7 +18,7 @@ type Keys struct {
 	reached       map[cascade.Change][]Cascade
 }
 
-// KeysOf returns the keys of a snapshot from a server of that version.
+// KeysOf returns the foreign keys in a snapshot's schema. version is that of its server.
 func KeysOf(schema snapshot.Schema, version string) Keys {
 	return Keys{graph: cascade.GraphOf(schema.Tables), reached: map[cascade.Change][]Cascade{},
 		logged: topology.ParseVersion(version).LogsCascades() && schema.Settings["innodb_native_foreign_keys"] != "ON",
@@ -102,7 +102,7 @@ func droppedConstraints(statement string) (names []string) {
 	return names
 }
 
-// kept returns a name as the server keeps it.
+// kept returns a table name as the server stores it: in lower case under lower_case_table_names=1.
 func (k Keys) kept(id snapshot.TableID) snapshot.TableID {
 	if k.folds {
 		return id.Lower()

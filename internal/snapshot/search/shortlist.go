@@ -29,17 +29,20 @@ const (
 	maxGroups = 20_000
 )
 
+// groupKey identifies a Shortlist's group of changes to one table, of one kind.
 type groupKey struct {
 	database, table string
 	kind            Kind
 	uncounted       bool
 }
 
+// group counts the changes of one table and kind, and keeps the largest.
 type group struct {
 	count   int64
 	largest []entry // the largest first
 }
 
+// entry is one change, with its transaction and its position in the log.
 type entry struct {
 	Transaction
 	change Change
@@ -72,13 +75,13 @@ func (s *Shortlist) Add(t Transaction) {
 	}
 }
 
-// compare puts first what is more likely the mistake.
+// compare orders two changes so that the more likely mistake comes first.
 func (s *Shortlist) compare(a, b entry) int {
 	return cmp.Or(cmp.Compare(b.change.harm(), a.change.harm()), cmp.Compare(b.change.Rows, a.change.Rows),
 		cmp.Compare(s.distance(a), s.distance(b)), cmp.Compare(a.place, b.place))
 }
 
-// distance is zero for rows: a mistake that was made in equal batches began with the first.
+// distance returns the time between a statement and Near. It is zero for row events: a mistake in equal batches began with the first.
 func (s *Shortlist) distance(e entry) time.Duration {
 	if s.Near.IsZero() || e.change.Statement == "" {
 		return 0
@@ -86,6 +89,7 @@ func (s *Shortlist) distance(e entry) time.Duration {
 	return e.Committed.Sub(s.Near).Abs()
 }
 
+// harm returns the most existing rows that the change may have deleted or overwritten.
 func (c Change) harm() int64 {
 	if !c.Destroys {
 		return 0

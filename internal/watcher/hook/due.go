@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// promotion is what a hook is told of.
+// promotion describes a failover or switchover to a hook.
 type promotion struct {
 	product       string
 	kind          promote.Kind
@@ -26,7 +26,8 @@ func ofPlan(p journal.Product) promotion {
 		from: plan.From, to: plan.Target}.at(p.Chain)
 }
 
-// ofEntry is the promotion of a plan that is closed. One that failed left the epoch as it was.
+// ofEntry returns the promotion that a history entry records. A failed one left the epoch unchanged, so its intended epoch is
+// used.
 func ofEntry(e journal.Entry, chain topology.Chain) promotion {
 	out := promotion{product: e.Product, kind: promote.Kind(e.What), plan: e.Plan, epoch: e.Epoch, reason: e.Why, actor: e.Actor,
 		from: e.From, to: e.To}.at(chain)
@@ -48,7 +49,7 @@ func (p promotion) at(chain topology.Chain) promotion {
 	return p
 }
 
-// environment is what a hook is told, as variables.
+// environment returns the FAILOVERD_* environment variables that describe the promotion to a hook.
 func (p promotion) environment(moment journal.Moment) []string {
 	reason := strings.ReplaceAll(p.reason, "\x00", "") // no variable can hold it
 	if len(reason) > reasonMost {
@@ -67,17 +68,17 @@ func (p promotion) environment(moment journal.Moment) []string {
 	}
 }
 
-// reasonMost bounds a person's reason, in bytes. The kernel refuses variables that are too long.
+// reasonMost limits FAILOVERD_REASON, because the kernel refuses environment variables that are too long.
 const reasonMost = 4 << 10
 
-// job are the hooks of one moment that are due.
+// job identifies hooks that must still run: a promotion, and the point in it.
 type job struct {
 	moment journal.Moment
 	about  promotion
 }
 
-// due are the hooks that come after promotions and are not known to be over. Only promotions
-// count whose hooks were run before them: the others are from a time without hooks.
+// due returns the after and failed hooks that are not recorded as finished. It skips promotions without recorded before hooks,
+// which predate the hook configuration.
 func due(s *journal.State) []job {
 	var out []job
 	for _, name := range s.Names() {
@@ -106,7 +107,7 @@ func due(s *journal.State) []job {
 	return out
 }
 
-// published says whether the new master of a promotion is open and made known.
+// published reports whether a promotion's new master is writable and in the published config.
 func published(open promote.Progress) bool {
 	i := slices.IndexFunc(open.Plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Published })
 	return open.Opened() && i >= 0 && open.Next > i

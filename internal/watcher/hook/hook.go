@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// Hook is one command.
+// Hook is an operator's command that runs before or after a promotion, or when one fails.
 type Hook struct {
 	Name   string
 	Moment journal.Moment
@@ -33,7 +33,7 @@ type Hook struct {
 	Required bool
 }
 
-// Journal is what the watchers have agreed on, as the watcher that leads has it.
+// Journal gives the hook runner access to the replicated state on the leader.
 type Journal interface {
 	State() *journal.State
 	// Changed returns a channel that is closed when the journal changes next.
@@ -41,7 +41,7 @@ type Journal interface {
 	Propose(ctx context.Context, c journal.Command) (plan uint64, err error)
 }
 
-// Runner runs the hooks of the watcher that leads.
+// Runner runs the configured hooks on the leading watcher, and records their results in the journal.
 type Runner struct {
 	Hooks   []Hook
 	Journal Journal
@@ -57,8 +57,8 @@ type ranBefore struct {
 	hooks journal.Hooks
 }
 
-// Before runs the hooks that come before a promotion, once for each plan. Its error says why the
-// promotion must not go on; that of a failover always does.
+// Before runs the hooks that precede a promotion, once for each plan. An error means that a required hook vetoes a switchover; a failover
+// is never vetoed.
 func (r *Runner) Before(ctx context.Context, p journal.Product) error {
 	about := ofPlan(p)
 	if !r.accompanies(about.kind) {
@@ -76,8 +76,7 @@ func (r *Runner) Before(ctx context.Context, p journal.Product) error {
 	return nil
 }
 
-// once runs the hooks that come before a promotion. When the journal could not note that, it is told
-// again, and they are not run again.
+// once runs a plan's before hooks unless this process already has. In that case it only retries recording their results.
 func (r *Runner) once(ctx context.Context, about promotion) journal.Hooks {
 	r.mu.Lock()
 	last := r.before[about.product]
@@ -98,8 +97,8 @@ func (r *Runner) once(ctx context.Context, about promotion) journal.Hooks {
 	return ran
 }
 
-// accompanies says whether there is any hook for this kind of plan. What became of the
-// moments before is noted for all hooks, for that is how later ones know that they are due.
+// accompanies reports whether any hook is configured for this kind of plan. If so, the before point is always recorded, because that marks
+// the later hooks as due.
 func (r *Runner) accompanies(kind promote.Kind) bool {
 	return slices.ContainsFunc(r.Hooks, func(h Hook) bool { return slices.Contains(h.Kinds, kind) })
 }
@@ -131,10 +130,10 @@ func (r *Runner) Run(ctx context.Context) {
 	}
 }
 
-// lookEvery bounds how often the journal is looked at.
+// lookEvery limits how often the journal is scanned for due hooks.
 const lookEvery = 20 * time.Millisecond
 
-// run runs the hooks of one moment at once, and notes how they ended.
+// run runs the hooks of one point in a promotion in parallel, and records their results.
 func (r *Runner) run(ctx context.Context, moment journal.Moment, about promotion) journal.Hooks {
 	var wg sync.WaitGroup
 	var hooks []Hook
@@ -180,7 +179,7 @@ func (r *Runner) note(ctx context.Context, about promotion, ran journal.Hooks) {
 	}
 }
 
-// inherited is what of the watcher's environment a hook gets. Secrets may be in the rest.
+// inherited returns the few environment variables that a hook inherits from the watcher. The others may hold secrets.
 func inherited() []string {
 	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")

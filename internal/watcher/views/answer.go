@@ -9,14 +9,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Answer is the latest answer with all views, as the caller remembers it.
+// Answer is the leader's copy of another watcher's latest views, to which the next delta reply is applied.
 type Answer struct {
 	ID        string
 	sightings map[string]map[string]topology.Sighting // by product and server; nobody changes them
 }
 
-// Read decodes the reply to a question that named this answer. It also returns what is to be remembered of it: nothing
-// after an error, so that everything is asked for again.
+// Read decodes a reply that is relative to a, and returns the full views and the next baseline. After an error that is empty, so that
+// everything is requested again. own returns this watcher's own facts of a server, or nil.
 func (a Answer) Read(reply Reply, own func(product, server string) *topology.Facts) ([]topology.View, Answer, error) {
 	if reply.Passed != "" {
 		all := make([]news, 0, 2*len(a.sightings))
@@ -37,10 +37,8 @@ func (a Answer) Read(reply Reply, own func(product, server string) *topology.Fac
 	return views, a.complete(reply.ID, views, own), nil
 }
 
-// complete puts in what the next answer left out because this one had it, and returns
-// that one as it is to be remembered. A sighting without facts has no age of any. own is what
-// this watcher itself knows of a server, nil when that is nothing: the settings are the same,
-// and with thousands of servers they are kept once.
+// complete fills in the facts and settings that a reply omitted as unchanged, and returns the next baseline. A sighting without facts
+// has no FactsAge. Settings equal to this watcher's own (own, which may return nil) are shared, to save memory.
 func (a Answer) complete(id string, views []topology.View, own func(product, server string) *topology.Facts) Answer {
 	next := Answer{ID: id, sightings: make(map[string]map[string]topology.Sighting, len(views))}
 	for _, v := range views {
@@ -67,7 +65,7 @@ func (a Answer) complete(id string, views []topology.View, own func(product, ser
 	return next
 }
 
-// shareSettings has facts that were just read use the other's settings, if they are equal.
+// shareSettings makes read use other's settings map if the two are equal, to save memory.
 func shareSettings(read, other *topology.Facts) {
 	if other != nil && maps.Equal(other.Settings, read.Settings) {
 		read.Settings = other.Settings

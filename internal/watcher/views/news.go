@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// news is what is new about a server. Nothing is told of one that is well and was not looked at since: with a thousand
-// products that is most of them.
+// news is what has changed about one server since the previous reply. None is sent for a healthy server without a new probe, which
+// in a large fleet is most of them.
 type news struct {
 	Product  string             `json:"product"`
 	Server   string             `json:"server"`
@@ -19,7 +19,7 @@ type news struct {
 	Facts    *topology.Facts    `json:"facts,omitempty"` // where more is new than that
 }
 
-// advance is what is always new in the facts of a server that is well.
+// advance holds the facts that change with every probe of a healthy server, such as new GTIDs and uptime.
 type advance struct {
 	Executed     topology.GTIDSet  `json:"executed,omitzero"` // what the facts before lack
 	Received     topology.GTIDSet  `json:"received,omitzero"` // also
@@ -33,7 +33,7 @@ type advance struct {
 	Uptime       topology.Duration `json:"uptime,omitempty"`
 }
 
-// newsOf compares the views with what another watcher was told last. It is false when that has to be told everything again.
+// newsOf returns the changes in views since the reply last. It returns false if a full reply is needed.
 func newsOf(views []topology.View, last toldOnce) ([]news, bool) {
 	known := 0 // of what was told last. A server may be new: at the start some are in each answer
 	out := make([]news, 0, 2*len(views))
@@ -71,7 +71,7 @@ func newsOf(views []topology.View, last toldOnce) ([]news, bool) {
 	return out, last.id != "" && known == len(last.facts)
 }
 
-// well is how a server is seen that answers and shows nothing that needs anybody.
+// well returns the sighting of a server that answers and shows no problem.
 func well(server string, facts *topology.Facts, age topology.Duration) topology.Sighting {
 	if facts == nil {
 		age = 0
@@ -79,7 +79,7 @@ func well(server string, facts *topology.Facts, age topology.Duration) topology.
 	return topology.Sighting{Server: server, Contact: topology.Answered, Facts: facts, FactsAge: age}
 }
 
-// advanceOf is nil when anything else changed.
+// advanceOf returns the routine changes between two probe results, or nil if anything else has changed too.
 func advanceOf(was, now *topology.Facts) *advance {
 	if was == nil {
 		return nil
@@ -96,7 +96,7 @@ func advanceOf(was, now *topology.Facts) *advance {
 	return p
 }
 
-// since adds it to the facts before.
+// since returns a copy of was with the delta applied.
 func (p *advance) since(was *topology.Facts) *topology.Facts {
 	now := *was
 	now.Executed, now.Source.Waiting, now.HeartbeatLag, now.Uptime = was.Executed.Union(p.Executed), p.Waiting, p.HeartbeatLag, p.Uptime
@@ -110,7 +110,7 @@ func (p *advance) since(was *topology.Facts) *topology.Facts {
 	return &now
 }
 
-// hear puts the news into the views of this answer, which came so long before.
+// hear applies the deltas to the views in a, which are older by passed. It returns the new views and the next baseline.
 func (a Answer) hear(id string, all []news, passed time.Duration, own func(product, server string) *topology.Facts) ([]topology.View,
 	Answer, error) {
 	next := Answer{ID: id, sightings: make(map[string]map[string]topology.Sighting, len(a.sightings))}

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TestNewsMakeTheSameViews as a whole answer, whatever happens to the servers.
+// TestNewsMakeTheSameViews holds whatever happens to the servers.
 func TestNewsMakeTheSameViews(t *testing.T) {
 	const uuid = "0a000000-0000-4000-8000-00000000000a"
 	gtids := func(n int) topology.GTIDSet { return topology.GTIDSpan(uuid, 1, int64(n)) }

@@ -1,4 +1,4 @@
-// Package views is how a watcher tells the leader what it sees of all chains: everything once, then only what is new. It
+// Package views encodes a watcher's probe results for the leader: in full once, then as deltas. It
 // is pure, and the simulator runs it too.
 package views
 
@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Question asks for the views of all products.
+// Question is the leader's request for another watcher's views (probe results) of all products.
 type Question struct {
 	By    string // which watcher
 	After string // the ID of the reply that it has, empty when it has none
@@ -20,7 +20,7 @@ type Question struct {
 	News  bool   // it can read a reply of news alone
 }
 
-// Reply is what travels.
+// Reply is a watcher's encoded views of all products: in full, or as a delta.
 type Reply struct {
 	// ID names a reply with the views of all products. The reply to a question with that name leaves out what has not
 	// changed since.
@@ -30,15 +30,14 @@ type Reply struct {
 	Body   []byte // JSON
 }
 
-// Told is the latest answers to each of the other watchers, the newest last: a busy one
-// gives up on some.
+// Told builds replies to requests for views. It remembers the last few replies to each watcher, newest last, because a busy one drops
+// some.
 type Told struct {
 	mu     sync.Mutex
 	latest map[string][]toldOnce // by the asking watcher
 }
 
-// Reply answers with the views as they are now, and may change their sightings. No other reply has this id, not one of an
-// earlier process either.
+// Reply encodes the current views, as a delta if possible, and may modify their sightings. id must be unique, even across restarts.
 func (t *Told) Reply(q Question, views []topology.View, id string, now time.Time) (reply Reply, err error) {
 	last := t.swap(q.By, q.After, remember(views, id, now))
 	reply.ID = id
@@ -54,7 +53,7 @@ func (t *Told) Reply(q Question, views []topology.View, id string, now time.Time
 	return reply, err
 }
 
-// toldOnce is one answer. Facts are never changed, only replaced.
+// toldOnce records the facts that one reply contained. Facts are never changed, only replaced.
 type toldOnce struct {
 	id    string
 	at    time.Time
@@ -74,10 +73,10 @@ func remember(views []topology.View, id string, now time.Time) toldOnce {
 	return a
 }
 
-// answersKept is how many.
+// answersKept is how many replies to each watcher are remembered as bases for deltas.
 const answersKept = 3
 
-// swap remembers what is told now, and returns what the caller has: an empty answer when that is not known.
+// swap remembers next as the latest reply to caller. It returns the earlier reply with the ID after, or a zero one if that is unknown.
 func (t *Told) swap(caller, after string, next toldOnce) (last toldOnce) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -92,7 +91,7 @@ func (t *Told) swap(caller, after string, next toldOnce) (last toldOnce) {
 	return last
 }
 
-// shorten takes out of the views what was told.
+// shorten removes from views the facts that the earlier reply contained and, with brief, also unchanged settings.
 func (last toldOnce) shorten(brief bool, views []topology.View) {
 	for _, v := range views {
 		for name, s := range v.Sightings {
